@@ -49,8 +49,8 @@ def cluster_answer(
     details: bool = False,
 ) -> Answer:
     """Return the answer. `options` name the cluster and its history, and each suggested command repeats them."""
-    findings = one_for_each_object(without_risks_of_the_broken(cluster_findings(report)))
-    broken = [found for found in findings if is_urgent(found)]
+    ordered = without_risks_of_the_broken(cluster_findings(report))
+    findings, broken = one_for_each_object(ordered), [found for found in ordered if is_urgent(found)]
     # While a workload is down, the money gets one line.
     is_brief = any("down" in found.evidence for found in broken) and not (details or report.only)
     cost, other_cost = _cost_sentences(report)

@@ -41,7 +41,8 @@ def broken_headline(broken: Sequence[Finding]) -> str:
 def _cause(found: Finding) -> str:
     """Return the clause that follows "because", or "" if the cause is not known."""
     code = all_codes().get(found.code)
-    if code is None:
+    if code is None or not found.title:
+        # Results of earlier releases have other evidence.
         return ""
     if "reason" in found.evidence:
         return next(iter(reason_clauses(found.evidence, *found.objects)), "")
