@@ -122,6 +122,21 @@ def test_a_change_that_needs_a_node_of_a_broken_supply_is_not_evaluated(tmp_path
 
 
 @pytest.mark.slow
+@pytest.mark.parametrize(
+    ("cluster", "path", "title"),
+    [
+        (with_pool(status="False"), "spec template metadata labels team", "cannot launch nodes"),
+        (with_karpenter(crashed=2), "spec disruption consolidateAfter", "Deployment shop/karpenter has"),
+    ],
+)
+def test_an_edit_that_a_broken_supply_cannot_carry_out_is_not_evaluated(tmp_path, cluster, path, title):
+    (tmp_path / "new.json").write_text(json.dumps(manifest_of(cluster, "NodePool", "default", {path: "1m"})))
+    text = plan(tmp_path, cluster, "-f", tmp_path / "new.json", GATE, code=3)
+    assert title in text.partition("Not evaluated")[2]
+    assert "Already a problem" not in text
+
+
+@pytest.mark.slow
 def test_a_dead_autoscaler_removes_no_node_and_blocks_no_pod_that_fits(tmp_path):
     cluster = with_karpenter(crashed=2, cluster=Cluster(3, ["on-demand"]).deployment("web", 2))
     cluster.of("NodePool")[0]["spec"]["disruption"]["consolidationPolicy"] = "WhenEmptyOrUnderutilized"

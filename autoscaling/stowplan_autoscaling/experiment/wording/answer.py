@@ -86,6 +86,14 @@ def answer_of(
     return with_group_names(answer, report.node_groups)
 
 
+def _behind_gaps(report: ComparisonReport) -> list[Finding]:
+    """Return the findings that the cards of the gaps show already."""
+    gaps = report.coverage.gaps if report.coverage else ()
+    shown = {(gap.finding.code, gap.finding.cause, gap.finding.objects) for gap in gaps if gap.finding is not None}
+    findings = (found for candidate in report.candidates for found in candidate.findings)
+    return [found for found in findings if (found.code, found.cause, found.objects) in shown]
+
+
 def _change_blocks(
     report: ComparisonReport, verdict: Verdict, asked: Asked, *, details: bool
 ) -> tuple[list[Block], list[Finding]]:
@@ -94,6 +102,7 @@ def _change_blocks(
     command_of = partial(command_with_change, options=asked.options, change=asked.change)
     causes = {subject.candidate.name: causes_of(report, subject.candidate) for subject in subjects}
     told = [found for own in causes.values() for found in own]
+    told += _behind_gaps(report)
     remaining = {subject.candidate.name: _remaining(subject, told) for subject in subjects}
     told += [found for own in remaining.values() for found in own]
     elsewhere = _remaining_harm(narrowed(report)) if report.seeds else {}

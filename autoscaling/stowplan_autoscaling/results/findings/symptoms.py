@@ -123,7 +123,7 @@ CODES: Final = {
                 title="the node autoscaler {object} is down",
             ),
             "autoscaler-silent": Cause(
-                ("it last wrote its status {lasted:duration} ago", "its node groups still have nodes"),
+                ("it no longer writes its status", "its node groups still have nodes"),
                 "check whether the Cluster Autoscaler still runs",
                 title="the Cluster Autoscaler is down",
             ),
