@@ -22,8 +22,8 @@ _NOBODYS_DOMAINS: Final = ("kubernetes.io", "k8s.io", "x-k8s.io")
 
 _IDENTITY: Final = re.compile(r"\b(iam|identity|role|arn|sts|token|account|project)\b")
 _HARMLESS: Final = re.compile(
-    # A release.
-    r"\b(version|revision|checksum|hash|sha|commit|chart"
+    # A release, and the tool that applies it.
+    r"\b(version|revision|checksum|hash|sha|commit|chart|configsync|configmanagement|managed ?by"
     # Names and credentials.
     r"|id|auth|secrets?|tls|certs?"
     # Logs, metrics and traces.

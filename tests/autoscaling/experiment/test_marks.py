@@ -48,6 +48,7 @@ def with_webhooks():
     ("kind", "path", "value", "is_read"),
     [
         ("Namespace", "metadata labels cloud.google.com/default-compute-class", "spot", True),
+        ("Namespace", "metadata annotations configsync.gke.io/manager", ":root", False),
         ("Namespace", "metadata labels tier", "gold", True),
         ("Namespace", "metadata labels tier", "silver", False),
         ("Namespace", "metadata labels elbv2.k8s.aws/pod-readiness-gate-inject", "enabled", False),
