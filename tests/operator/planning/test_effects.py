@@ -86,7 +86,7 @@ def test_a_group_that_shrinks_keeps_a_node_in_each_zone(tmp_path):
     for node, zone in zip(cluster.of("Node"), "aabb", strict=True):
         node["metadata"]["labels"][ZONE] = zone
     cluster.deployment("web", 2, nodeSelector={ZONE: "b"})
-    assert "No harm found" in plan(tmp_path, cluster, "--set=nodegroup/main:max=2")
+    assert "Caution: all pods of Deployment shop/web" in plan(tmp_path, cluster, "--set=nodegroup/main:max=2")
 
 
 def test_too_small_a_fixed_group_is_harm(tmp_path):

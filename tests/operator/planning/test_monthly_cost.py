@@ -54,7 +54,7 @@ def test_a_transition_that_waits_for_the_weekend_is_priced_and_timed(tmp_path):
     assert transition["seconds"] / 3600 == pytest.approx(108.3, abs=0.3)
     assert transition["cost"] == pytest.approx(108 * 4 * 0.05, rel=0.02)
     assert "takes about 5 days" in text
-    assert "Only its first 60 min were checked for harm" in text
+    assert "Only the first 60 min were checked for harm" in text
 
 
 def test_nodes_that_may_never_be_replaced_save_nothing(tmp_path):
@@ -107,7 +107,7 @@ def test_the_cost_gate_reads_the_rate(tmp_path):
     label = "nodepool/default:spec.template.metadata.labels.team=shop"
     text = plan(tmp_path, full(3), "--set", label, "--max-cost-increase", "1")
     assert re.search(r"USD a month ([\d,]+) \1 ", text)
-    assert "USD, once." in text
+    assert "Replacing or removing the nodes takes about" in text
     before, after = (candidate["metrics"]["cost"]["median"] for candidate in candidates(tmp_path))
     assert after > before
 

@@ -27,4 +27,4 @@ def test_only_less_than_the_running_pods_have_needs_their_usage(tmp_path, memory
     change = ("--set", f"deploy/shop/web:memory={memory}", "--set", f"deploy/shop/web:memoryLimit={memory}")
     options = ("--quick", "--seeds=1", "-j1", "--no-report", "--fail-on=harm,not-evaluated")
     done = invoke("plan", *source, *change, *options, code=code)
-    assert ("No memory usage was recorded" in " ".join(done.stdout.split())) == bool(code)
+    assert ("Not evaluated: no memory usage was recorded" in " ".join(done.stdout.split())) == bool(code)

@@ -8,6 +8,8 @@ from functools import partial
 from itertools import filterfalse
 from typing import Final
 
+from msgspec import structs
+
 from stowplan_autoscaling.answers.blocks import Answer, Block, FindingCard, FindingList, Listing, Paragraph
 from stowplan_autoscaling.answers.clauses import sentence
 from stowplan_autoscaling.ecosystem.real_names import RealNames
@@ -38,7 +40,7 @@ from .repeating import Asked, command_with_change
 from .sizes import alternative_blocks, comparison_blocks
 from .subject import Subject
 from .transitions import transition_blocks
-from .verdict import Verdict, verdict_of
+from .verdict import Outcome, Verdict, outcome_of, verdict_of
 
 _LINES: Final = 30
 _LINES_OF_CHANGE: Final = 40
@@ -114,7 +116,7 @@ def _change_blocks(
     change, figures = change_blocks(report, details=details), _figures(report, subjects, details=details)
     # Of several alternatives, the table is the answer.
     blocks: list[Block] = [*change, *objections, *figures] if len(subjects) == 1 else [*figures, *change, *objections]
-    if len(subjects) == 1 and (test := untested_setting(subjects[0])):
+    if len(subjects) == 1 and outcome_of(subjects[0]) is Outcome.CAUTION and (test := untested_setting(subjects[0])):
         blocks.append(Paragraph(test.why, is_apart=True))
     blocks += [
         *effect_blocks(report, subjects, verdict),
@@ -127,8 +129,8 @@ def _change_blocks(
     return [*blocks, *doubt_blocks(report, subjects), next_step(report, verdict, asked, corrected)], told
 
 
-def _with_first_command(blocks: list[Block]) -> tuple[list[Block], str]:
-    """Return the blocks without the command of their first finding if that plans an edit, and that command."""
+def _with_first_command(blocks: list[Block]) -> tuple[list[Block], str | None]:
+    """Return the blocks without the command of their first finding, and that command, or None if it has no edit."""
     for place, block in enumerate(blocks):
         if isinstance(block, FindingList) and block.findings:
             first, *rest = block.findings
@@ -136,7 +138,7 @@ def _with_first_command(blocks: list[Block]) -> tuple[list[Block], str]:
                 break
             shortened = replace(block, findings=[replace(first, command=""), *rest])
             return [*blocks[:place], shortened, *blocks[place + 1 :]], first.command
-    return blocks, ""
+    return blocks, None
 
 
 def _cards(findings: Mapping[str, Sequence[Finding]], command_of: CommandOf) -> list[FindingCard]:
@@ -198,6 +200,9 @@ def _open_questions(report: ComparisonReport, verdict: Verdict, subjects: Sequen
         undecided[name] = [sentence(f"it {ruling.text}") for ruling in filterfalse(subject.is_chance, rulings)]
         by_chance[name] = [sentence(f"it {ruling.text}") for ruling in filter(subject.is_chance, rulings)]
         own = report.coverage.gaps_of(name) if report.coverage else []
+        if own and len(subjects) == 1 and not any(ruling.blocks for ruling in report.rulings):
+            # Its remedy is the answer's next step.
+            own[0] = structs.replace(own[0], remedy="")
         gaps[name] = [gap_card(gap) for gap in own if gap.finding or gap.reason not in verdict.told]
     has_verdict = len(subjects) > 1 or any(ruling.blocks for ruling in report.rulings)
     return [

@@ -19,13 +19,16 @@ from .verdict import Outcome, Verdict, outcome_of
 _ENOUGH_SEEDS: Final = 8
 
 
-def next_step(report: ComparisonReport, verdict: Verdict, asked: Asked, corrected: str) -> Paragraph:
-    """Return the last line of the answer. `corrected` is the command that plans the change with the first edit."""
+def next_step(report: ComparisonReport, verdict: Verdict, asked: Asked, corrected: str | None) -> Paragraph:
+    """Return the last line of the answer.
+
+    `corrected` plans the change with the first finding's edit. It is "" if no command can, and None with no edit.
+    """
     text, command = _step(report, verdict, asked, corrected)
     return Paragraph(sentence(f"Next: {text}"), is_apart=True, command=command)
 
 
-def _step(report: ComparisonReport, verdict: Verdict, asked: Asked, corrected: str) -> tuple[str, str]:
+def _step(report: ComparisonReport, verdict: Verdict, asked: Asked, corrected: str | None) -> tuple[str, str]:
     subjects = [Subject(report, candidate) for candidate in report.candidates if not candidate.is_baseline]
     undo = report.review.undo if report.review else None
     if not report.is_complete:
@@ -37,7 +40,7 @@ def _step(report: ComparisonReport, verdict: Verdict, asked: Asked, corrected: s
     best = [subject for subject in subjects if len(subjects) == 1 or subject.candidate.name == verdict.chosen]
     outcomes = {outcome_of(subject) for subject in best or subjects}
     if Outcome.HARM in outcomes and (best or is_load):
-        if corrected:
+        if corrected is not None:
             start = "plan it" if is_load else "do not apply it as it is. Plan it"
             return f"{start} again with the edit of the first finding", corrected
         return ("lift the first limit" if is_load else "do not apply it. Correct the change") + ", and plan again", ""

@@ -81,8 +81,10 @@ def prediction(report: ComparisonReport, ruling: Ruling, *, lasts: bool = True) 
         case "capacityWait":
             clause = f"{workload} would have too few replicas for {time}"
         case "notRunning":
-            clause = f"{workload} would lack pods for {seconds(after * _HOUR)}, summed over those pods"
-            old = seconds(before * _HOUR)
+            clause, old = (
+                f"{workload} would lack {_missing_pods(after, report.duration)}",
+                _missing_pods(before, report.duration),
+            )
         case "downtime":
             clause = f"{workload} would be down for {time}"
         case "oomKills":
@@ -99,6 +101,14 @@ def in_words(duration: float) -> str:
     if duration < 2 * _HOUR:
         return counted(max(round(duration / _MINUTE), 1), "minute")
     return counted(round(duration / _HOUR), "hour")
+
+
+def _missing_pods(hours: float, duration: float) -> str:
+    """Return hours of missing pods as a mean number of pods, or as a time if that is under one pod."""
+    pods = hours * _HOUR / duration if duration else 0.0
+    if pods < 1:
+        return f"a pod for {_part_of(hours * _HOUR, duration)}"
+    return f"{counted(round(pods), 'pod')} on average"
 
 
 def _part_of(part: float, whole: float) -> str:
