@@ -52,10 +52,12 @@ class ProfileCredit:
             yield from rehearsal.side_effects()
 
     def with_share(self, difference: Difference) -> Difference:
-        """Return a difference that the releases set as a share of the cost after them, and any other as it is."""
+        """Return a difference that the releases set with their share and their seeds, and any other as it is."""
         effect = self.effects.get(difference.candidate)
         if effect is None or difference.baseline != self._baseline or difference.metric not in BILLS:
             return difference
         if not effect.sets_cost or effect.share is None:
             return difference
-        return replace(difference, share=rounded(effect.share))
+        scale = difference.median / effect.rise
+        low, high = rounded(min(effect.rises) * scale), rounded(max(effect.rises) * scale)
+        return replace(difference, share=rounded(effect.share), low=low, high=high, is_indicative=False)

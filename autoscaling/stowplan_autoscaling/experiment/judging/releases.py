@@ -14,6 +14,7 @@ from msgspec.structs import replace
 from stowplan_autoscaling.experiment.comparison import Ruling
 from stowplan_autoscaling.experiment.static_wording import failed_check
 from stowplan_autoscaling.experiment.wording import counted, money, share_of
+from stowplan_autoscaling.experiment.wording.profiles import ONCE_REPLACED
 from stowplan_autoscaling.inputs.amounts import HOURS_PER_MONTH
 from stowplan_autoscaling.results.findings.causes.constraint import Constraint
 from stowplan_autoscaling.results.levels import rounded
@@ -30,7 +31,6 @@ if TYPE_CHECKING:
 
 _MONTHLY: Final = "costPerMonth"
 _SPREAD: Final = "A topologySpreadConstraint with DoNotSchedule keeps them apart under any profile."
-_LATER: Final = "once rollouts have replaced the pods"
 
 
 @dataclass(frozen=True, kw_only=True)
@@ -117,7 +117,7 @@ class Rehearsal:
                 if lost > 0:
                     cause = Constraint("unplaced", said="no node takes them")
                     yield failed_check(
-                        candidate, "rollout", name, cause, f"{name} lacks {counted(lost, 'pod')} {_LATER}"
+                        candidate, "rollout", name, cause, f"{name} lacks {counted(lost, 'pod')} {ONCE_REPLACED}"
                     )
 
     def side_effects(self) -> Iterator[Ruling]:
@@ -129,9 +129,9 @@ class Rehearsal:
         in_one_zone = [name for name in self._gathered(lambda reading: reading.in_one_zone) if name not in on_one_node]
         for names, place in ((on_one_node, "on one node"), (in_one_zone, "in one zone")):
             if names:
-                text = f"puts all replicas of {some_of(names, 1)} {place}, {_LATER}"
+                text = f"puts all replicas of {some_of(names, 1)} {place}, {ONCE_REPLACED}"
                 title = f"all replicas of {some_of(names, 1)} would run {place}"
-                why = (f"The profile puts them together {_LATER}.", _SPREAD)
+                why = (f"The profile puts them together {ONCE_REPLACED}.", _SPREAD)
                 yield Ruling(
                     candidate=candidate,
                     kind="price",
@@ -143,7 +143,7 @@ class Rehearsal:
                 )
         if effect.rise > 0 and not effect.is_whole_change and not effect.restarts_one_side:
             amount = money(effect.rise, self.change.after.prices.currency)
-            text = f"costs about {amount} a month ({share_of(effect.share or 0.0)}) more {_LATER}"
+            text = f"costs about {amount} a month ({share_of(effect.share or 0.0)}) more {ONCE_REPLACED}"
             yield Ruling(candidate=candidate, kind="price", text=text, check=RELEASES)
 
     @property

@@ -12,6 +12,7 @@ from stowplan_autoscaling.experiment.comparison import ComparisonReport
 
 from . import counted, parts, seconds
 from .effect import rebuilt_sentences, rollout_lines, saving_source
+from .profiles import deciding_releases, has_own_nodes, profile_lines
 from .side_effects import side_effects
 from .sizes import size_doubts
 from .small_changes import is_priced_by_requests, scope_sentence
@@ -34,7 +35,9 @@ def effect_blocks(report: ComparisonReport, subjects: Sequence[Subject], verdict
 
     def passing(subject: Subject) -> list[str]:
         lines = [effect.text for effect in side_effects(subject) if not effect.lasts]
-        return [*lines, transition_line(report, subject.candidate)] if _is_evaluated(subject) else lines
+        if _is_evaluated(subject) and not deciding_releases(subject.candidate, cost_of(report, subject.candidate)):
+            lines.append(transition_line(report, subject.candidate))
+        return lines
 
     is_folded = all_do_harm(subjects)
     return [
@@ -86,7 +89,8 @@ def _other_effects(subject: Subject) -> list[str]:
     report, candidate = subject.report, subject.candidate
     cost = cost_of(report, candidate)
     return [
-        saving_source(subject, cost) if cost and cost.outcome == "better" else "",
+        saving_source(subject, cost) if cost and cost.outcome == "better" and has_own_nodes(candidate) else "",
+        *profile_lines(candidate, cost, report.currency),
         *rollout_lines(report, candidate.name),
         rebuilt_sentences(report, candidate.name) if _is_evaluated(subject) else "",
     ]

@@ -9,9 +9,11 @@ from stowplan_autoscaling.answers.clauses import sentence
 from stowplan_autoscaling.experiment.comparison import ComparisonReport
 from stowplan_autoscaling.spec.errors import some_of
 
+from . import parts
 from .effect import moves_to_spot, untested_setting
 from .growth import multiplies_load
 from .payback import measured_saving
+from .profiles import deciding_releases
 from .repeating import Asked
 from .subject import Subject
 from .verdict import Outcome, Verdict, outcome_of
@@ -78,6 +80,16 @@ def _to_apply(subject: Subject, asked: Asked, *, is_alone: bool) -> tuple[str, s
         return _drill(test.step, test.drill, asked) if test.drill else (test.step, "")
     if is_alone and moves_to_spot(subject):
         return _drill("rehearse an interruption of the spot nodes", "spot", asked)
+    cost = subject.difference(parts.MONTHLY)
+    releases = deciding_releases(subject.candidate, cost)
+    is_undo = report.review is not None and report.review.undo is not None
+    if releases and cost and cost.outcome == "no difference" and not is_undo:
+        if releases.obstacle == "quick":
+            return "plan again without --quick, to learn what the profile saves", ""
+        if releases.obstacle == "too-many-pods":
+            return "plan again with --seeds 4, to learn what the profile saves", asked.command("plan", "--seeds", "4")
+        if not releases.obstacle:
+            return "keep the cluster as it is, unless you want the change for another reason than its cost", ""
     start = "if you accept that, apply" if outcome_of(subject) is Outcome.CAUTION else "apply"
     patches = asked.patches.get(name)
     if patches is None:

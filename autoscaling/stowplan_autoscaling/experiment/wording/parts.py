@@ -28,6 +28,7 @@ from stowplan_autoscaling.spec.errors import some_of
 from stowplan_autoscaling.spec.measures import family_of, split_metric
 
 from . import amount, change, counted, money, percent, seconds, share_of
+from .profiles import with_credited_cost
 
 MONTHLY: Final = "costPerMonth"
 
@@ -68,6 +69,8 @@ def incomplete(report: ComparisonReport) -> Paragraph:
     runs = [run for each in report.candidates for run in each.runs]
     missing = sum(not run.is_complete for run in runs)
     text = f"Not complete. {missing} of {len(runs)} runs are missing. The same command resumes."
+    if not missing:
+        text = "Not complete. The rollouts are not all rehearsed. The same command resumes."
     return Paragraph(text, badge=Cell("not complete", "bad"), is_apart=True)
 
 
@@ -125,6 +128,12 @@ def cost_by_seed(report: ComparisonReport, name: str) -> list[float]:
     cost = next((found for found in report.differences if (found.candidate, found.metric) == (name, MONTHLY)), None)
     is_gated = any(candidate.name == name and candidate.gated_rise is not None for candidate in report.candidates)
     if cost is None or (not is_gated and (cost.outcome == "no difference" or is_negligible(cost))):
+        return []
+    effect = next(candidate.after_releases for candidate in report.candidates if candidate.name == name)
+    if effect is not None and effect.sets_cost:
+        return list(effect.rises)
+    if effect is not None and effect.restarts_one_side:
+        # The replays include a restart that the difference leaves out.
         return []
     metrics = {candidate.name: candidate.metrics for candidate in report.candidates}
     pairs = zip(metrics[report.baseline][MONTHLY].values, metrics[name][MONTHLY].values, strict=True)
@@ -257,7 +266,7 @@ def ranking_table(report: ComparisonReport, names: Sequence[str] = ()) -> Table:
     """Return the candidates, the best first, with the named metrics or else with their outcomes."""
     metrics = {metric.name: metric for metric in report.metrics}
     shown = [metrics[name] for name in names if name in metrics] or _shown_metrics(report)
-    candidates = {each.name: each for each in report.candidates}
+    candidates = {each.name: with_credited_cost(report, each) for each in report.candidates}
     differences = {(each.candidate, each.metric): each for each in report.differences}
     # A goal on cost says what counts as a difference in it.
     judged = "cost" if any(goal.metric == "cost" for goal in report.goals) else MONTHLY

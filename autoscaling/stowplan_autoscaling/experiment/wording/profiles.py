@@ -2,7 +2,17 @@
 
 from __future__ import annotations
 
+from typing import Final
+
+from msgspec.structs import replace
+
+from stowplan_autoscaling.experiment.comparison import CandidateReport, ComparisonReport, Difference
 from stowplan_autoscaling.results.releases import AfterReleases
+
+from . import counted, money, share_of
+
+ONCE_REPLACED: Final = "once rollouts have replaced the pods"
+_MONTHLY: Final = "costPerMonth"
 
 
 def why_unknown(effect: AfterReleases) -> str:
@@ -12,3 +22,70 @@ def why_unknown(effect: AfterReleases) -> str:
     if effect.obstacle == "too-many-pods":
         return "the rollouts of so many pods are rehearsed only with --seeds"
     return f"a rollout of {effect.stalled} does not finish"
+
+
+def deciding_releases(candidate: CandidateReport, cost: Difference | None) -> AfterReleases | None:
+    """Return a candidate's rehearsed releases if they, and not its replay, are the answer about its cost."""
+    effect = candidate.after_releases
+    if effect is None or cost is None or not effect.is_whole_change:
+        return None
+    return effect if effect.is_clear or cost.outcome == "no difference" else None
+
+
+def has_own_nodes(candidate: CandidateReport) -> bool:
+    """Return whether the nodes of a candidate's replay are those that its difference in cost stands for."""
+    effect = candidate.after_releases
+    return effect is None or not (effect.sets_cost or effect.restarts_one_side)
+
+
+def with_credited_cost(report: ComparisonReport, candidate: CandidateReport) -> CandidateReport:
+    """Return a candidate whose monthly cost is the baseline's plus their difference, for a table of both."""
+    if has_own_nodes(candidate):
+        return candidate
+    baseline = next(side for side in report.candidates if side.is_baseline)
+    for cost in report.differences:
+        if (cost.candidate, cost.metric) == (candidate.name, _MONTHLY):
+            band = replace(candidate.metrics[_MONTHLY], median=baseline.metrics[_MONTHLY].median + cost.median)
+            return replace(candidate, metrics=candidate.metrics | {_MONTHLY: band})
+    return candidate
+
+
+def no_saving_sentences(effect: AfterReleases) -> str:
+    """Return the headline's sentences about a change of scheduling that does not clearly change the cost."""
+    if effect.obstacle:
+        return _unknown(effect)
+    return f"No clear saving, even after rollouts. {_freed(effect)}".strip()
+
+
+def profile_lines(candidate: CandidateReport, cost: Difference | None, currency: str) -> list[str]:
+    """Return what the releases show, and the headline does not say."""
+    effect = candidate.after_releases
+    if effect is None or cost is None:
+        return []
+    if deciding_releases(candidate, cost):
+        return [] if cost.outcome == "no difference" else [_freed(effect)]
+    lines = [_own_share(effect, currency), _freed(effect)]
+    if effect.restarts_one_side and (unclaimed := min(cost.median, 0.0) - effect.replayed_rise) >= 1:
+        amount = money(unclaimed, currency)
+        lines.append(f"Restarting the workloads saves {amount} a month in the replay. That is not counted.")
+    return lines
+
+
+def _own_share(effect: AfterReleases, currency: str) -> str:
+    if effect.obstacle:
+        return _unknown(effect)
+    if not effect.is_clear:
+        return "The profile itself shows no clear saving, even after rollouts."
+    amount = f"about {money(abs(effect.rise), currency)} a month ({share_of(effect.share or 0.0)})"
+    does = f"save {amount}" if effect.rise < 0 else f"cost {amount} more"
+    return f"The profile itself would {does}, {ONCE_REPLACED}."
+
+
+def _unknown(effect: AfterReleases) -> str:
+    return f"The profile's saving is not known, because {why_unknown(effect)}."
+
+
+def _freed(effect: AfterReleases) -> str:
+    if effect.freed_nodes < 1:
+        return ""
+    return f"Rollouts alone would free {counted(round(effect.freed_nodes), 'node')}."

@@ -13,11 +13,13 @@ from stowplan_autoscaling.experiment.comparison import CandidateReport, Comparis
 from stowplan_autoscaling.experiment.workload_metrics import member_names
 from stowplan_autoscaling.inputs.amounts import HOURS_PER_MONTH
 from stowplan_autoscaling.inputs.keys import Key
+from stowplan_autoscaling.results.releases import AfterReleases
 from stowplan_autoscaling.spec.errors import some_of
 
 from . import parts, percent, share_of
 from .effect import mean_nodes
 from .predictions import in_words
+from .profiles import deciding_releases, has_own_nodes
 from .queues import QUEUE_COLUMNS, queue_cells, queue_table, workers_among
 from .subject import Subject
 
@@ -33,6 +35,7 @@ _SIZES: Final = (Column("Replicas", "figure"), Column("Cores", "figure"), Column
 _SIDES: Final = (Column("Without", "figure"), Column("With the change", "figure"))
 _FAR_OFF: Final = 0.05
 """The table shows the real cluster too if the replay's cost is off by more than this share."""
+_AFTER_RELEASES: Final = "Simulated, at the usual replicas, after rollouts on both sides"
 _DOUBTS: Final = {"backtest": "its backtest error", "noise": "the variation between seeds"}
 
 _Row = tuple[str, str, str]
@@ -47,17 +50,18 @@ def comparison_blocks(subject: Subject) -> list[Block]:
     if report.review is not None and report.review.diff is not None and not report.only:
         # A commit may touch many workloads, of which few change their size.
         effects = list(filter(_is_resized, effects))
-    rows = _cluster_rows(subject)
+    releases = deciding_releases(candidate, subject.difference(parts.MONTHLY))
+    rows = _release_rows(report, releases) if releases else _cluster_rows(subject)
     blocks: list[Block] = []
-    if len(effects) == 1 and not report.only:
+    if len(effects) == 1 and not report.only and not releases:
         rows += _workload_rows(effects[0])
-    else:
+    elif report.only or not releases:
         blocks = _workload_tables(report, candidate, effects)
     columns, cells = [Column("", "name", longest=40), *_SIDES], [list(map(Cell, row)) for row in rows]
-    if cells and (real := _real_figures(subject)):
+    if cells and (real := _real_figures(subject, releases)):
         columns.insert(1, Column("Real", "figure"))
         cells = [[title, Cell(real.get(title.text, "")), *sides] for title, *sides in cells]
-    table = Table(_simulated(report, [candidate]), columns, cells, is_plain=True)
+    table = Table(_AFTER_RELEASES if releases else _simulated(report, [candidate]), columns, cells, is_plain=True)
     return [table, *blocks, queue_table(report, candidate, workloads[:_ROWS])]
 
 
@@ -68,7 +72,7 @@ def _simulated(report: ComparisonReport, candidates: Sequence[CandidateReport]) 
     return f"Simulated, {time}, once the nodes have settled" if has_transition else f"Simulated, {time}"
 
 
-def _real_figures(subject: Subject) -> dict[str, str]:
+def _real_figures(subject: Subject, releases: AfterReleases | None) -> dict[str, str]:
     """Return the real cluster's cost and nodes by the titles of their rows, or nothing if the run is close to them."""
     report, simulated = subject.report, subject.baseline.metrics.get(parts.MONTHLY)
     monthly, nodes = report.snapshot_monthly, float(len(report.nodes))
@@ -77,7 +81,10 @@ def _real_figures(subject: Subject) -> dict[str, str]:
         monthly, nodes = hourly.get("cost", 0.0) * HOURS_PER_MONTH, hourly.get("nodeHours", 0.0)
     elif subject.baseline.transition is not None:
         monthly = subject.baseline.transition.hourly_before * HOURS_PER_MONTH
-    if simulated is None or not monthly or abs(simulated.median - monthly) <= _FAR_OFF * monthly:
+    if simulated is None or not monthly:
+        return {}
+    without = releases.before.monthly_cost if releases and releases.before else simulated.median
+    if abs(without - monthly) <= _FAR_OFF * monthly:
         return {}
     return {_cost_title(report): _amount(monthly), "Nodes": _number(nodes) if nodes else ""}
 
@@ -88,6 +95,15 @@ def _cost_title(report: ComparisonReport) -> str:
 
 def _amount(monthly: float) -> str:
     return f"{monthly:,.0f}" if abs(monthly) >= _WHOLE else f"{monthly:.2f}"
+
+
+def _release_rows(report: ComparisonReport, releases: AfterReleases) -> list[_Row]:
+    """Return the cost and the nodes after rehearsed releases, or nothing if they are not known."""
+    before, after = releases.before, releases.after
+    if before is None or after is None:
+        return []
+    cost = _cost_title(report), _amount(before.monthly_cost), _amount(after.monthly_cost)
+    return [cost, _side_by_side("Nodes", before.nodes, after.nodes)]
 
 
 def _cluster_rows(subject: Subject) -> list[_Row]:
@@ -107,7 +123,8 @@ def _cluster_rows(subject: Subject) -> list[_Row]:
     else:
         rows = [("Node-hours (no node has a price)", _number(before), _number(after))]
     others: list[_Row] = []
-    if changed.priced_by == "nodes" and "nodes.mean" in today.metrics and "nodes.mean" in changed.metrics:
+    is_by_nodes = changed.priced_by == "nodes" and has_own_nodes(changed)
+    if is_by_nodes and "nodes.mean" in today.metrics and "nodes.mean" in changed.metrics:
         others.append(_side_by_side("Nodes", mean_nodes(today), mean_nodes(changed)))
     # More evictions are a side effect, which has a line of its own.
     if subject.has_moved("evictions") and differences["evictions"].median < 0:

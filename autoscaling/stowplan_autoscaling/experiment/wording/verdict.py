@@ -19,6 +19,7 @@ from stowplan_autoscaling.spec.measures import family_of
 from . import counted, money, parts, share_of
 from .effect import no_effect_clause
 from .predictions import check_prediction, failed_checks, measured_harms, prediction
+from .profiles import ONCE_REPLACED, deciding_releases, no_saving_sentences
 from .side_effects import side_effects
 from .sizes import requests_sentence
 from .small_changes import is_priced_rise
@@ -224,14 +225,18 @@ def _effect(subject: Subject) -> str:
     cost = subject.difference(parts.MONTHLY)
     rebuilt = report.review.rebuilt_of(candidate.name) if report.review else None
     later = sentence(later_cost(rebuilt)) if rebuilt and rebuilt.costs_more else ""
+    releases = deciding_releases(candidate, cost)
     if cost is not None and (cost.outcome != "no difference" or is_priced_rise(candidate, cost)):
         if parts.is_negligible(cost):
             return later or "The cost is about the same."
         verb = "May save" if _is_small_saving(report, cost) else "Saves"
         now = f"Costs {_monthly(report, cost)} more" if cost.median > 0 else f"{verb} {_monthly(report, cost)}"
+        if releases is not None:
+            return f"{now}, {ONCE_REPLACED}. {later}".strip()
         return f"{now} at first. {later}" if later else f"{now}."
     for news in (
         later,
+        no_saving_sentences(releases) if releases else "",
         subject.outcome(without="evictions"),
         requests_sentence(report, candidate),
         _gains(report, candidate),
@@ -263,6 +268,10 @@ def _gains(report: ComparisonReport, candidate: CandidateReport) -> str:
 def _monthly(report: ComparisonReport, cost: Difference) -> str:
     amounts = parts.cost_by_seed(report, cost.candidate)
     shown = parts.supported(cost.median, amounts)
+    candidate = next(candidate for candidate in report.candidates if candidate.name == cost.candidate)
+    if deciding_releases(candidate, cost):
+        # Its seeds differ by whole nodes, and one digit of their mean would contradict the table.
+        shown = float(f"{cost.median:.2g}")
     text = f"{money(abs(shown), report.currency)} a month"
     if cost.share is not None:
         text += (
