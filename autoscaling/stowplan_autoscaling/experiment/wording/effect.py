@@ -62,7 +62,10 @@ def no_effect_clause(subject: Subject) -> str:
     rebuilt = report.review.rebuilt_of(candidate.name) if report.review else None
     if rebuilt and (rebuilt.before != rebuilt.after or any(change.kind not in _OF_NEW_VOLUMES for change in changes)):
         return ""
-    if without_pods := sorted(changed - running):
+    # The report has no figures of a workload whose effect is not known.
+    gaps = report.coverage.gaps_of(candidate.name) if report.coverage else ()
+    unknown = {name for gap in gaps if gap.code == "node-not-simulated" for name in gap.workloads}
+    if without_pods := sorted(changed - running - unknown):
         return f"{_NEVER} for {some_of(without_pods, 2)}, which had no pod"
     if not changes or any(map(_replaces_pods, changes)) or not has_same_runs(subject):
         return ""
