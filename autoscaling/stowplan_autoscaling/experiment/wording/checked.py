@@ -17,10 +17,11 @@ from .side_effects import side_effects
 from .sizes import size_doubts
 from .small_changes import is_priced_by_requests, scope_sentence
 from .subject import Subject
-from .transitions import remaining_nodes, transition_line
+from .transitions import present_cost, remaining_nodes, transition_line
 from .verdict import FEW_SEEDS, Verdict, cost_doubt, cost_of
 
 _BY_REQUESTS: Final = "The change is priced by its requests, and not by whole nodes."
+_SETTLES: Final = "The simulated autoscaler changes today's nodes even without this change."
 _MOST: Final = 4
 _WIDE_RANGE: Final = 0.2
 """The range of a saving over the seeds is a doubt from this share of the saving."""
@@ -105,6 +106,7 @@ def _doubts(subject: Subject) -> list[str]:
     return [
         (parts.cost_range(report, candidate.name) if is_wide else "") or _cost_doubt(subject),
         _BY_REQUESTS if cost and is_priced_by_requests(candidate, cost) else "",
+        _SETTLES if present_cost(report, subject.baseline) else "",
         remaining_nodes(subject.baseline, candidate) if _is_evaluated(subject) else "",
         *size_doubts(report, candidate),
     ]

@@ -156,6 +156,8 @@ def _safety(subject: Subject) -> Verdict:
     elif outcome is Outcome.NOT_EVALUATED:
         clause, rest = _missing(subject), []
         stand_in = "the effect of this change on capacity is not known"
+        if not clause:
+            clause, rest = stand_in, list(_stored(report))
     else:
         clause, rest = _catches(subject)[0], [_effect(subject) if _has_run(report) else ""]
         stand_in = "the change has a side effect that lasts"
@@ -197,14 +199,14 @@ def _worst_harm(subject: Subject) -> tuple[str, list[str]]:
 
 
 def _missing(subject: Subject) -> str:
-    """Return why a change has no verdict."""
+    """Return why a change has no verdict, or "" if only its stored summary says that."""
     report, name = subject.report, subject.candidate.name
     if not report.is_complete:
         return "not all runs have finished"
     if any(ruling.blocks for ruling in report.rulings_of(name)):
         return f"{counted(len(report.seeds), 'run')} cannot rule out harm"
     gaps = report.coverage.gaps_of(name) if report.coverage else []
-    return gaps[0].reason if gaps else "the runs have no figures to compare"
+    return gaps[0].reason if gaps else ""
 
 
 def _saving_despite_outages(report: ComparisonReport, candidate: CandidateReport) -> str:
