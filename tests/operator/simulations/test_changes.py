@@ -263,7 +263,8 @@ def test_a_candidate_that_no_run_can_judge_is_not_evaluated(run, edit):
 
 
 @pytest.mark.parametrize(
-    ("setting", "code", "headline"), [("hpa/web:max=14", 0, "No harm"), ("deploy/web:cpu=20", 3, "Harm: ")]
+    ("setting", "code", "headline"),
+    [("hpa/web:max=14", 0, "Caution: the change never took effect"), ("deploy/web:cpu=20", 3, "Harm: ")],
 )
 def test_compare_asks_the_change_of_a_file(tmp_path, setting, code, headline):
     done = compare(example(change={"set": [setting]}), tmp_path)
