@@ -35,6 +35,8 @@ def run(tmp_path, monkeypatch):
             simulation = observed({"metadata": {"generation": 1}, "spec": spec})
             result = new_answer(simulation, with_novelty(simulation, result_of(outcome)))
             check_status("Simulation", run_status(simulation, result, 0))
+        else:
+            check_status("SchedulerProfile", {"gate": {"generation": 1, "simulation": "x", **result_of(outcome)}})
         return outcome
 
     return run
