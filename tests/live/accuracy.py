@@ -20,6 +20,7 @@ TITLES = {
     "node-groups": "The Cluster Autoscaler",
     "consolidation": "Karpenter's consolidation",
     "jobs": "Jobs under Karpenter",
+    "releases": "Releases under WhenEmpty",
 }
 
 CHANGES = {
@@ -33,7 +34,11 @@ CHANGES = {
     ("consolidation", "when-empty"): "The policy WhenEmpty",
     ("jobs", "pack"): "A packing profile",
     ("jobs", "keep-nodes"): "A longer consolidateAfter",
+    ("releases", "pack"): "A packing profile",
+    ("releases", "placebo"): "A profile that scores as the default does",
 }
+
+PACKED = {"jobs": "Jobs that may not be evicted", "releases": "a quiet cluster after releases"}
 
 
 @dataclass(frozen=True)
@@ -62,7 +67,7 @@ def predictions_for(name, folder, results):
         print(f"{folder.name}: {arm}", flush=True)
         answer = predict(trial, folder, arm, results / folder.name)
         figures = [figure_of(trial, truth, arm, answer, metric) for metric in trial.metrics if metric in truth[arm]]
-        yield Prediction(name, folder.name, arm, noise_of(truth), status_of(answer), *figures)
+        yield Prediction(name, folder.name, arm, noise_of(trial, truth), status_of(answer), *figures)
 
 
 def span(values, unit="", sign=""):
@@ -84,8 +89,7 @@ def headline(predictions):
     packed = {}
     for row in predictions:
         if row.change == "pack":
-            workloads = "Jobs that may not be evicted" if row.trial == "jobs" else "Deployments"
-            packed.setdefault(workloads, []).append(row.cost.real)
+            packed.setdefault(PACKED.get(row.trial, "Deployments"), []).append(row.cost.real)
     effects = [f"by {span(changes, '%', '+')} for {workloads}" for workloads, changes in packed.items()]
     return f"{accuracy}\n- Bin-packing alone changed the real cost {', and '.join(effects)}.\n"
 

@@ -28,11 +28,15 @@ def keep(twin, begin, seconds):
     """Write the cluster's objects and the window beside the data of its Prometheus."""
     end = time.strftime("%Y-%m-%dT%H:%M:%SZ", time.gmtime(begin + seconds))
     (twin.work / "window.json").write_text(json.dumps({"end": end, "seconds": seconds}))
+    keep_objects(twin, twin.work / "cluster.json.gz")
+
+
+def keep_objects(twin, path):
     # Discovery fails in part while an aggregated API is down, and still lists the rest.
     served = twin.plane.kubectl("api-resources", "--verbs=list", "--output=name").stdout.split()
     wanted = [name for name in served if name.split(".")[0] in RESOURCES and not name.endswith("metrics.k8s.io")]
     objects = twin.kubectl("get", ",".join(wanted), "--all-namespaces", "--output=json")
-    (twin.work / "cluster.json.gz").write_bytes(gzip.compress(objects.encode()))
+    path.write_bytes(gzip.compress(objects.encode()))
 
 
 def write_recording(work, path):

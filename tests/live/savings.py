@@ -2,7 +2,7 @@
 
     make live-savings ARGS='--trial loops --seed 2 --jobs 4'
 
-It records the arms that FOLDER/TRIAL lacks, for 20 to 35 minutes each, and then checks them offline. Keep the machine
+It records the arms that FOLDER/TRIAL lacks, for 10 to 35 minutes each, and then checks them offline. Keep the machine
 idle. Exit code 1 if a predicted change or the backtest is off by more than 5 points, and by more than the unchanged
 clusters differ from each other.
 """
@@ -20,10 +20,17 @@ from typing import NamedTuple
 from live.autoscaler_trial import NodeGroups
 from live.jobs_trial import Jobs
 from live.recordings import percent, plan, status_of, write_recording
+from live.releases_trial import Releases
 from live.saving_trials import Consolidation, ThreeLoops
-from live.twins import UNCHANGED, record, settle
+from live.twins import settle
 
-TRIALS = {"loops": ThreeLoops, "consolidation": Consolidation, "jobs": Jobs, "node-groups": NodeGroups}
+TRIALS = {
+    "loops": ThreeLoops,
+    "consolidation": Consolidation,
+    "jobs": Jobs,
+    "node-groups": NodeGroups,
+    "releases": Releases,
+}
 KEPT = Path(__file__).parent / "recorded"
 ALLOWED_POINTS = 5
 SEEDS = 8
@@ -39,31 +46,32 @@ class Figure(NamedTuple):
 
 
 def read_truth(trial, folder):
-    return {arm: json.loads((folder / f"{arm}.truth.json").read_text()) for arm in (*UNCHANGED, *trial.changes)}
+    return {arm: json.loads((folder / f"{arm}.truth.json").read_text()) for arm in (*trial.unchanged, *trial.changes)}
 
 
-def noise_of(truth):
+def noise_of(trial, truth):
     """Return by how many percent the costs of the unchanged clusters differ."""
-    costs = [truth[arm]["cost"] for arm in UNCHANGED]
+    costs = [truth[arm]["cost"] for arm in trial.alike]
     return percent(min(costs), max(costs))
 
 
 def predict(trial, folder, arm, results):
     """Return the answer of `plan` for one arm's change."""
     options = [*trial.price_options(folder), "-f", folder / f"{arm}.yaml", "--seeds", str(SEEDS)]
-    return plan(folder / "current.stowplan", results / arm, *options)
+    snapshot, *of_snapshot = trial.inputs(folder)
+    return plan(snapshot, results / arm, *of_snapshot, *options)
 
 
 def figure_of(trial, truth, arm, answer, metric):
     before, after = trial.predicted(answer, metric)
-    real = percent(statistics.mean(truth[name][metric] for name in UNCHANGED), truth[arm][metric])
+    real = percent(statistics.mean(truth[name][metric] for name in trial.unchanged), truth[arm][metric])
     return Figure(percent(before, after), real, percent(truth["current"][metric], before))
 
 
 def keep_recording(folder, target):
     """Copy what a later prediction needs, and what really happened."""
     target.mkdir(parents=True, exist_ok=True)
-    for pattern in ("current.stowplan", "*.truth.json", "*.yaml", "catalog.json.gz", "prices.csv"):
+    for pattern in ("current.stowplan", "cluster.json.gz", "*.truth.json", "*.yaml", "catalog.json.gz", "prices.csv"):
         for path in folder.glob(pattern):
             shutil.copy(path, target)
 
@@ -74,7 +82,7 @@ def check(trial, folder):
     for arm in truth:
         if (folder / "logs" / arm / "window.json").exists():
             write_recording(folder / "logs" / arm, folder / f"{arm}.stowplan")
-    noise = noise_of(truth)
+    noise = noise_of(trial, truth)
     outcomes = []
     for arm in trial.changes:
         answer = predict(trial, folder, arm, folder / "plans")
@@ -101,7 +109,7 @@ def main():
     parser.add_argument("--seed", type=int, default=1)
     parser.add_argument("--jobs", type=int, default=1, help="arms that run side by side")
     parser.add_argument("--only", choices=("record", "check"), help="default: both")
-    parser.add_argument("--smoke", action="store_true", help="record 6 minutes, to try the set-up")
+    parser.add_argument("--smoke", action="store_true", help="record at most 6 minutes, to try the set-up")
     parser.add_argument("--keep", action="store_true", help="add the recording to those of `make accuracy`")
     given = parser.parse_args()
     if given.keep and (given.smoke or given.only == "record"):
@@ -111,14 +119,14 @@ def main():
     for name in given.trial or TRIALS:
         trial, folder = TRIALS[name](given.seed), root / name
         if given.smoke:
-            trial.warm_up, trial.window = 90, 360
-        missing = [arm for arm in (*UNCHANGED, *trial.changes) if not (folder / f"{arm}.truth.json").exists()]
+            trial.shorten()
+        missing = [arm for arm in (*trial.unchanged, *trial.changes) if not (folder / f"{arm}.truth.json").exists()]
         if missing and given.only == "check":
             parser.error(f"{folder} has no recording of {', '.join(missing)}")
         if missing and not (folder / "etcd").exists():
             settle(trial, folder)
         with ProcessPoolExecutor(given.jobs) as pool:
-            list(pool.map(partial(record, trial, folder), missing))
+            list(pool.map(partial(trial.record, folder), missing))
         if given.only != "record":
             outcomes.append(check(trial, folder))
         if given.keep:

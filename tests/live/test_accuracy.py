@@ -27,7 +27,7 @@ def test_the_page_has_the_real_cost_of_every_kept_change_and_of_no_other(reposit
         name, _, seed = folder.name.rpartition("-")
         trial = TRIALS[name](int(seed))
         truth = read_truth(trial, folder)
-        unchanged = statistics.mean([truth["current"]["cost"], truth["again"]["cost"]])
+        unchanged = statistics.mean(truth[arm]["cost"] for arm in trial.unchanged)
         for arm in trial.changes:
             real.append((CHANGES[name, arm], f"{truth[arm]['cost'] / unchanged - 1:+.1%}"))
     assert sorted((row[1], row[3]) for row in rows) == sorted(real)

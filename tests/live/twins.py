@@ -47,9 +47,23 @@ class Trial:
 
     metrics = ("cost", "replicaHours")
     warm_up, window = WARM_UP, WINDOW
+    unchanged = UNCHANGED
+    alike = UNCHANGED
+    """These arms differ only by chance."""
 
     def __init__(self, seed):
         self.seed = seed
+
+    def shorten(self):
+        """Make the trial just long enough to try the set-up."""
+        self.warm_up, self.window = 90, 360
+
+    def record(self, folder, arm):
+        record(self, folder, arm)
+
+    def inputs(self, folder):
+        """Return the snapshot that predictions are made from, and the options that go with it."""
+        return (folder / "current.stowplan",)
 
     def launch_nodes(self, twin, folder):
         """Let the node autoscaler launch the first nodes, and write the prices to the folder."""
