@@ -99,8 +99,8 @@ def test_replicas_that_packing_puts_on_one_node_are_a_lasting_side_effect(tmp_pa
     cluster = Cluster(3, ["on-demand"]).deployment("web", 3, cpu="500m").deployment("api", 3, cpu="500m")
     scoring = {**PACKING, "plugins": {**PACKING["plugins"], "score": {"disabled": [{"name": "PodTopologySpread"}]}}}
     text, _ = ask(tmp_path, cluster, manifests("routed", scoring), "--fail-on=harm,not-evaluated")
-    assert text.startswith("Caution:")
-    assert "on one node" in text
+    assert text.startswith("Caution: all replicas of Deployment shop/")
+    assert "would run on one node" in text
 
 
 def test_a_rehearsal_can_be_stopped_and_resumed_and_is_left_out_for_too_many_pods(tmp_path, monkeypatch):

@@ -131,7 +131,7 @@ class Rehearsal:
             if names:
                 text = f"puts all replicas of {some_of(names, 1)} {place}, {ONCE_REPLACED}"
                 title = f"all replicas of {some_of(names, 1)} would run {place}"
-                why = (f"The profile puts them together {ONCE_REPLACED}.", _SPREAD)
+                why = (f"The profile would put the replicas together {ONCE_REPLACED}.", _SPREAD)
                 yield Ruling(
                     candidate=candidate,
                     kind="price",

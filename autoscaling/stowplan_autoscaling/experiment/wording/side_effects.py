@@ -7,7 +7,8 @@ from typing import Final, NamedTuple
 
 from stowplan_autoscaling.answers.clauses import sentence
 from stowplan_autoscaling.experiment.comparison import Ruling
-from stowplan_autoscaling.spec.measures import family_of
+from stowplan_autoscaling.results.releases import RELEASES
+from stowplan_autoscaling.spec.measures import LOSS_RISKS, family_of
 
 from . import counted, money
 from .predictions import in_words, prediction, rulings_to_list
@@ -36,6 +37,9 @@ def side_effects(subject: Subject) -> list[SideEffect]:
     """Return the side effects of a change, the worst first. Its cost is none of them."""
     report = subject.report
     rulings = rulings_to_list(report.rulings_of(subject.candidate.name, "price"))
+    # The replay and the rehearsed releases may both show that a workload loses its redundancy.
+    at_risk = {ruling.workload for ruling in rulings if family_of(ruling.metric) in LOSS_RISKS}
+    rulings = [ruling for ruling in rulings if ruling.check != RELEASES or ruling.workload not in at_risk]
     rulings.sort(key=lambda ruling: not subject.is_about(ruling))
     ruled = []
     for ruling in rulings:

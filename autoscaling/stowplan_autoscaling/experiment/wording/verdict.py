@@ -163,6 +163,9 @@ def _safety(subject: Subject) -> Verdict:
         stand_in = "the change has a side effect that lasts"
     # The amount of a change that passes belongs on the first two lines too.
     amount = rest if outcome is Outcome.CAUTION and subject.has_moved(parts.MONTHLY) else []
+    if subject.candidate.after_releases is not None:
+        # Its amount says when it comes, and would leave no room for the catch.
+        amount = []
     if not _fits(f"{outcome.word}: {clause}.", *amount) and clause != parts.far_off(report.backtest):
         clause = stand_in
     if (doubt := parts.far_off(report.backtest)) != clause:
