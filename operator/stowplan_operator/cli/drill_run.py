@@ -89,7 +89,7 @@ def run_drill(options: Mapping[str, Any], of_cluster: Sequence[str]) -> int:
 
 def _edited_example(
     lock: ExitStack, source: str, proposal: Proposal, options: Mapping[str, Any]
-) -> tuple[str, Mapping[str, str]]:
+) -> tuple[str, dict[str, str]]:
     """Apply the edits to the drills' example, or else to the recording of `plan --example`. Raises BadInput, Failure.
 
     Return the path of the Simulation, and the user's option for each generated file.

@@ -65,7 +65,7 @@ def _goal_title(goal: GoalReport, metric: MetricReport) -> str:
 
 
 def _outcome(outcome: GoalOutcome, unit: str, seeds: int) -> str:
-    facts = [outcome.against] if outcome.against in _TONES else []
+    facts: list[str] = [outcome.against] if outcome.against in _TONES else []
     if outcome.passes is not None:
         facts.append(f"{'passes' if outcome.passes else 'fails'}, met in {outcome.seeds_passing} of {seeds} seeds")
     text = f"{outcome.candidate} {'unknown' if outcome.value is None else amount(outcome.value, unit)}"
