@@ -53,7 +53,7 @@ class Cluster:
         self.writes: list[tuple[str, str]] = []
         self.urls: dict[str, UrlVerdict | None] = {}
         self.now = START
-        self.settings = SETTINGS
+        self.group_settings = SETTINGS
 
     # ---- what people do ----------------------------------------------------------------------
 
@@ -112,7 +112,7 @@ class Cluster:
         )
 
     def desired(self, reports: list[WorkerReport] | None = None) -> Desired:
-        return reconcile(self.situation(reports), COMPILER, self.settings, self.now)
+        return reconcile(self.situation(reports), COMPILER, self.group_settings, self.now)
 
     def carry_out(self, desired: Desired) -> Iterator[None]:
         """Do what should be, one write at a time: whoever stops iterating has crashed in between."""

@@ -22,7 +22,7 @@ WITHOUT = GroupSettings(runtime=NO_RUNTIME)
 )
 def test_a_profile_is_not_ready_and_gets_neither_workers_nor_a_run(spec):
     cluster = Cluster(profile("dense", spec))
-    cluster.settings = WITHOUT
+    cluster.group_settings = WITHOUT
     desired = cluster.step()
     assert (desired.groups, desired.simulations.runs, cluster.status("dense")["running"]) == (
         {},
@@ -40,10 +40,10 @@ def test_a_running_profile_stops_and_its_last_good_spec_returns_with_the_schedul
     cluster = Cluster(profile("dense", PACK))
     cluster.settle()
     cluster.edit("dense", **BAD)
-    cluster.settings = WITHOUT
+    cluster.group_settings = WITHOUT
     cluster.settle()
     assert (cluster.files, cluster.status("dense")["running"]) == ({}, {"mode": "Stopped"})
-    cluster.settings = SETTINGS
+    cluster.group_settings = SETTINGS
     cluster.settle()
     assert cluster.status("dense")["lastGood"]["generation"] == 1
     assert cluster.status("dense")["running"]["mode"] == "Active"
