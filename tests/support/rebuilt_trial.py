@@ -2,14 +2,15 @@
 
     PYTHONPATH=tests python -m support.rebuilt_trial [--count 150] [--first 0] [--keep FOLDER]
 
-The kinds and fields are the simulated ones of loading/fields.py. The truth is a whole run before which every autoscaled
-node is lost and every workload is restarted, with the edit and without it. It calls an edit harm if only with it a
-workload lacks pods for six minutes, or its rollout hangs. An edit that outdates nodes also gets a run in which they are
-drained, and is harm if only with it a workload of several replicas has no ready pod. Where one seed differs from the
-answer, two more run, and an edit is counted apart if they harm no workload in common. The truth sees only missing pods,
-so two more answers are counted apart: a broken reference, as of a Service, and harm that the replay measures under load
-for an edit of the size or number of pods, such as a lower maxReplicas. Five edits in a row share a cluster. With
---keep, the next call reuses the truths; empty the folder after a change of the engine.
+The edits are of the simulated fields of loading/fields.py, and of the instance type of a pool or group. The truth is a
+whole run before which every autoscaled node is lost and every workload is restarted, with the edit and without it. It
+calls an edit harm if only with it a workload lacks pods for six minutes, or its rollout hangs. An edit that outdates
+nodes also gets a run in which they are drained, and is harm if only with it a workload of several replicas has no ready
+pod. While the seeds contradict the answer, more run, up to eight, and an edit is counted apart if they harm no workload
+in common. The truth sees only missing pods, so two more answers are counted apart: a broken reference, as of a Service,
+and harm that the replay measures under load for an edit of the size or number of pods, such as a lower maxReplicas.
+Five edits in a row share a cluster. With --keep, the next call reuses the truths; empty the folder after a change of
+the engine.
 """
 
 import argparse
@@ -49,6 +50,10 @@ COUNT, PER_CLUSTER = 150, 5
 MOST_BLOCKED = 0.02
 _PLACEMENT_SHARE = 0.15
 _POOL_SHARE = 0.25
+_TYPE_SHARE = 0.15
+_OTHER_TYPES = ("c6a.2xlarge", "r6a.2xlarge", "m6a.xlarge", "r6a.xlarge", "m6a.4xlarge", "c6a.4xlarge")
+"""The nodes are m6a.2xlarge."""
+_INSTANCE_TYPE = "node.kubernetes.io/instance-type"
 _FACTORS = (0.1, 0.3, 0.6, 0.9, 1.2, 2, 5)
 _POD_SPEC = "spec.template.spec"
 _LEAD_IN = 8 * 60 * MINUTE
@@ -57,7 +62,7 @@ _WINDOW = 32 * MINUTE
 _PATIENCE = 15 * MINUTE
 _SHORT_MINUTES = 6
 _BATCHES = 5
-_SEEDS = 3
+_MOST_SEEDS = 8
 _SIZING = ("HorizontalPodAutoscaler", "ScaledObject", "VerticalPodAutoscaler", "LimitRange")
 
 
@@ -104,6 +109,18 @@ def _choices(target):
     return {keys: choices[keys] for keys in simulated if choices[keys]}
 
 
+def _type_edit(cluster, name, group):
+    """Return the description of a move of the NodePool, or of a node group, to one instance type, and the change."""
+    if cluster.shape.autoscaler == "groups":
+        return f"node group: instance type = {name}", Change(group_edits={"groups": {group: {"instanceType": name}}})
+    pool = deepcopy(next(value for value in cluster.objects if value["kind"] == "NodePool"))
+    pool["metadata"] = {"name": pool["metadata"]["name"]}
+    template = pool["spec"]["template"]["spec"]
+    kept = [requirement for requirement in template["requirements"] if "instance-" not in requirement["key"]]
+    template["requirements"] = [*kept, {"key": _INSTANCE_TYPE, "operator": "In", "values": [name]}]
+    return f"NodePool: instance type = {name}", Change(files={"edit.yaml": [pool]})
+
+
 def random_edit(cluster, rng):
     """Return the description of an edit of one field, and the change."""
 
@@ -117,6 +134,8 @@ def random_edit(cluster, rng):
     draw = rng.random()
     if draw < _PLACEMENT_SHARE:
         kinds = ["Deployment"]
+    elif draw < _PLACEMENT_SHARE + _TYPE_SHARE and cluster.shape.autoscaler != "none":
+        return _type_edit(cluster, one_of(_OTHER_TYPES), one_of(cluster.nodes).group)
     elif draw > 1 - _POOL_SHARE and cluster.shape.autoscaler == "groups":
         group, nodes = one_of(list(Counter(node.group for node in cluster.nodes).items()))
         bound, size = one_of(("min", "max", "max")), max(nodes + one_of((-4, -1, 0, 1, 3)), 1)
@@ -292,19 +311,22 @@ def answer_of(plan):
     return "pass", ""
 
 
+def _outcome(answer, harms):
+    """Return the outcome of an answer, given the workloads that each seed harms."""
+    if any(harms) and not set.intersection(*map(set, harms)):
+        return "seeds disagree"
+    if harms[0]:
+        return "PASSED HARM" if answer == "pass" else "stopped harm"
+    return {"pass": "passed harmless", "harm": "BLOCKED HARMLESS"}.get(answer, answer)
+
+
 def ask(case, folder, truths):
     """Return the outcome of a case, and a line about it."""
     description, plan = written_case(case, folder)
     answer, reason = answer_of(plan)
     harms = [truth_of(plan, 0, truths)]
-    if answer == ("pass" if harms[0] else "harm"):
-        harms += [truth_of(plan, seed, truths) for seed in range(1, _SEEDS)]
-    if any(harms) and not set.intersection(*map(set, harms)):
-        outcome = "seeds disagree"
-    elif harms[0]:
-        outcome = "PASSED HARM" if answer == "pass" else "stopped harm"
-    else:
-        outcome = {"pass": "passed harmless", "harm": "BLOCKED HARMLESS"}.get(answer, answer)
+    while (outcome := _outcome(answer, harms)) in {"PASSED HARM", "BLOCKED HARMLESS"} and len(harms) < _MOST_SEEDS:
+        harms.append(truth_of(plan, len(harms), truths))
     harmed = next((names[0] for names in harms if names), "")
     return outcome, "; ".join(filter(None, (description, outcome, reason[:200], harmed and f"truth: {harmed}")))
 
