@@ -6,7 +6,7 @@
     results = schedule(engine, catalogue, state, now)            # one provisioning round
     controller.advance(Scene(engine, catalogue, state), now)     # the disruption loop, see `disruption`
 
-Everything is a function of what it is given, in virtual time. Follows Karpenter core v1.15.0;
+Everything is a function of what it is given, in virtual time. Follows Karpenter core v1.15.2;
 docs/contributing/architecture/supply.md says what is left out and where an order is declared that upstream leaves to
 chance.
 """

@@ -84,7 +84,7 @@ def test_a_found_command_is_looked_at_again_after_fifteen_seconds() -> None:
     assert world.controller.advance(world.scene, NOW + 15 * SECOND) == Idle(NOW + 25 * SECOND)
 
 
-def test_daemon_pods_and_pods_that_cost_nothing_leave_a_node_empty() -> None:
+def test_daemon_pods_leave_a_node_empty_and_pods_that_cost_nothing_do_not() -> None:
     world = World(free(WHEN_EMPTY), types=TYPES)
     cheap = web("p").build()
     cheap = changed(
@@ -95,7 +95,7 @@ def test_daemon_pods_and_pods_that_cost_nothing_leave_a_node_empty() -> None:
     world.node("a", "small", web("d").owner("DaemonSet", "d"))
     world.node("b", "small")
     world.state.update_pod(cheap, NOW)
-    assert told(decided(world)) == (EMPTY, DELETE, ["a", "b"], [])
+    assert told(decided(world)) == (EMPTY, DELETE, ["a"], [])
 
 
 def test_a_budget_of_zero_for_a_reason_holds_only_that_back() -> None:

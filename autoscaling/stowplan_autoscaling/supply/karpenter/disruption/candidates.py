@@ -23,7 +23,7 @@ from stowplan_autoscaling.supply.karpenter.shapes import Shape
 from stowplan_autoscaling.supply.karpenter.snapshot import Snapshot
 from stowplan_autoscaling.supply.karpenter.state_nodes import KnownPod, StateNode
 
-from .cost import NODE_COST, disruption_cost, node_price
+from .cost import disruption_cost, node_price
 from .loads import PodLoad, load_of
 
 _turn = attrgetter("turn")
@@ -72,8 +72,8 @@ class Candidate:
 
     @property
     def is_empty(self) -> bool:
-        """Return whether the node costs no more to disrupt than an empty one."""
-        return self.cost <= NODE_COST
+        """Return whether no pod needs another node. Since v1.15.2, a pod that costs nothing to evict counts too."""
+        return not self.pods
 
 
 Condition = Callable[[Candidate], bool]
