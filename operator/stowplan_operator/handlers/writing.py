@@ -109,7 +109,8 @@ class StatusWriter:
                 self._client, OURS[write.kind], write.name, write.uid, STATUS_MANAGER, {"status": status}, force=True
             )
         except ApiError as error:
-            fields, declared = _UNDECLARED.findall(error.message), status
+            fields = _UNDECLARED.findall(error.message)
+            declared: Mapping[str, Any] = status
             for field in fields:
                 declared = _without(declared, field.split("."))
             if declared == status:
