@@ -47,6 +47,13 @@ class TestAnswers:
         if part == "profile.yaml":
             assert f"the profile saves {written}" in (repository / "README.md").read_text(encoding="utf-8")
 
+    def test_the_first_fix_saves_at_least_half_of_the_amount_beside_it(self, terminal):
+        first_answer = terminal.run("plan --example --no-replay").stdout
+        amount = int(re.search(r"costs? (\d+) a month", first_answer)[1])
+        fix = re.search(r"stowplan (plan --example --set .*)", first_answer)[1]
+        saving = re.search(r"aves (?:about )?(\d+) USD", " ".join(terminal.run(fix).stdout.split()))
+        assert int(saving[1]) >= amount / 2
+
     def test_a_capped_hpa_is_named_with_its_utilization(self, terminal):
         assert "% against a target of 50%" in " ".join(
             terminal.run("plan --example --set hpa/storefront:max=8").stdout.split()
@@ -73,7 +80,12 @@ def test_a_task_page_shows_what_its_commands_print(terminal, repository, name):
 def test_an_excerpt_follows_a_paragraph_that_has_moved_and_changed():
     printed = ["Saves 9 USD.", "Change", "Findings", "Cost a month: 91 USD", "Why"]
     shown = ["Saves 5 USD.", "[...]", "Cost a month: 95 USD"]
-    assert excerpt(printed, shown) == ["Saves 9 USD.", "[...]", "Cost a month: 91 USD"]
+    assert excerpt(printed, shown) == ["Saves 9 USD.", "[...]", "Cost a month: 91 USD", "[...]"]
+
+
+def test_an_excerpt_marks_a_cut_at_its_end_once_and_no_whole_answer():
+    assert excerpt(["Saves 9 USD.", "Change"], ["Saves 5 USD.", "[...]"]) == ["Saves 9 USD.", "[...]"]
+    assert excerpt(["Saves 9 USD."], ["Saves 5 USD.", "[...]"]) == ["Saves 9 USD."]
 
 
 @pytest.mark.parametrize(

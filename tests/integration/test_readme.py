@@ -88,7 +88,9 @@ def test_the_file_of_the_readme_is_planned_applied_seen_and_undone(rig, reposito
     prose = re.sub(r"^```console\n.*?^```", "", readme, flags=re.DOTALL | re.MULTILINE)
     commands = re.findall(r"^    ((?:make|pip|docker|helm|kubectl|stowplan) .*|IMAGE=.*)", prose, re.MULTILINE)
     commands = [command for command in commands if not command.startswith(ELSEWHERE)]
-    assert [command.split()[0] for command in commands] == ["helm", "kubectl"]
+    assert [command.split()[0] for command in commands] == ["helm", "helm", "kubectl"]
+    # There is no Prometheus here. tests/gitops/test_without_scheduler.py runs the review itself.
+    (tmp_path / "review.yaml").write_text("simulations: {live: {enabled: true}}\n")
     (tmp_path / "deploy").symlink_to(repository / "deploy")
     (planned,) = re.findall(r"^```yaml\n(.*?)^```", readme, re.DOTALL | re.MULTILINE)
     with pod_cluster(rig, None, tmp_path / "cluster") as cluster:

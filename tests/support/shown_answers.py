@@ -2,6 +2,7 @@
 
 A `console` block holds one command and the first paragraphs of its output. To show one more, add a placeholder
 paragraph and rewrite. After a paragraph `[...]`, the block goes on at the output that is most like its next paragraph.
+A block that leaves out the end of the output gets a last paragraph `[...]`.
 A `yaml` block whose first line is a comment with a file name is saved for later commands.
 """
 
@@ -63,8 +64,11 @@ class Terminal:
 
 def excerpt(printed, shown):
     """Return the printed paragraphs that take the place of the shown ones."""
+    if shown[-1] == _SKIPPED:
+        shown = shown[:-1]
     if _SKIPPED not in shown:
-        return printed[: len(shown)]
+        kept = printed[: len(shown)]
+        return kept if kept == printed else [*kept, _SKIPPED]
     gap = shown.index(_SKIPPED)
     rest = printed[gap:]
     (closest,) = get_close_matches(shown[gap + 1], rest, n=1, cutoff=0)
