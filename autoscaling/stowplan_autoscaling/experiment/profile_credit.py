@@ -33,7 +33,7 @@ class ProfileCredit:
         self.effects: dict[str, AfterReleases] = {}
         today = {cell.seed: run for cell, run in found.items() if cell.candidate == plan.baseline}
         for name, rehearsal in self._rehearsals.items():
-            cells = [cell for cell in plan.cells if cell.candidate == name]
+            cells = [cell for cell in found if cell.candidate == name and cell.seed in today]
             self.effects[name] = rehearsal.beside_replay([(found[cell], today[cell.seed]) for cell in cells])
             for cell in cells:
                 seconds = plan.first.spec.duration / 1e9

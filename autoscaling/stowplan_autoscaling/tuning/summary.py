@@ -13,6 +13,7 @@ from stowplan_autoscaling.experiment.wording.parts import cost_range
 from stowplan_autoscaling.inputs.amounts import HOURS_PER_MONTH
 from stowplan_autoscaling.inputs.keys import Key
 from stowplan_autoscaling.results.findings.wording import brief_of
+from stowplan_autoscaling.results.releases import RELEASES
 from stowplan_autoscaling.spec.errors import some_of
 from stowplan_autoscaling.spec.measures import family_of
 
@@ -236,6 +237,8 @@ def _side_effects(search: Search, comparison: ComparisonReport) -> list[str]:
         if family_of(ruling.metric) == "workRepeated":
             lines.append(f"Evicted jobs begin again, which {ruling.text}.")
             break
+    of_profile = (ruling for ruling in comparison.rulings_of(TUNED, "price") if ruling.check == RELEASES)
+    lines += [f"The profile {ruling.text}." for ruling in of_profile]
     if comparison.review is not None:
         lines += sentences.slower_rollouts(comparison.review.slowed)
     return lines

@@ -10,6 +10,7 @@ from stowplan_autoscaling.experiment.comparison import read_comparison
 from stowplan_autoscaling.experiment.executor import Silent
 from stowplan_autoscaling.experiment.runner import InProcess
 from stowplan_operator.planning.gate import cost_objections
+from stowplan_operator.planning.predictions import prediction_of
 from support.drill_clusters import Cluster
 from support.eks_dump import stored
 from support.placebo_trial import FORMS, PACKING, PLACEBO, answer_to_placebo, loose, manifests, sparse, write_inputs
@@ -82,6 +83,7 @@ def test_quick_says_that_the_saving_is_not_known_and_passes_the_gates(tmp_path):
     text, report = ask(tmp_path, sparse(), manifests("named", PLACEBO), "--quick", *gates)
     assert (report.candidates[1].after_releases.obstacle, monthly_difference(report).median) == ("quick", 0)
     assert "saving is not known" in text
+    assert prediction_of(report, "proposed") is None
     assert not (tmp_path / "out/releases").exists()
 
 
