@@ -4,6 +4,7 @@ import json
 from copy import deepcopy
 
 import pytest
+from msgspec.structs import replace
 
 from stowplan_autoscaling.experiment import compare, plan_of, release_runs
 from stowplan_autoscaling.experiment.comparison import read_comparison
@@ -40,6 +41,15 @@ def test_packing_saves_on_a_quiet_cluster_once_the_pods_are_replaced(tmp_path):
     assert monthly_difference(report).median == pytest.approx(effect.rise)
     assert report.verdict.recommended == "proposed"
     assert "once rollouts have replaced the pods" in text
+
+    def objections(**fields):
+        other = replace(proposed, after_releases=replace(effect, **fields))
+        return cost_objections(replace(report, candidates=(current, other)), 10, is_percent=True)
+
+    assert not objections(replayed_rise=0.2 * NODE)
+    assert objections(replayed_rise=NODE) == ["proposed costs 25% more in the replay, and the limit is 10%"]
+    (later,) = objections(before=effect.after, after=effect.before)
+    assert "more once rollouts have replaced the pods" in later
 
 
 def test_a_placebo_gets_no_credit_for_the_restart_that_moves_pods_to_it(tmp_path):
