@@ -154,7 +154,7 @@ def test_an_answer_without_runs_names_the_real_kind(write):
     write([old], [old], [rollout(BLUE_GREEN, "100")])
     options = "--snapshot cluster.yaml --no-prometheus --base base.yaml -f new.yaml --fail-on harm --results out"
     text = invoke("plan", *options.split(), code=3).output
-    assert "harms Rollout default/web" in text
+    assert "Harm: pods of Rollout default/web would find no node." in text
     assert "Deployment" not in text
     assert "Simulated" not in text
 
@@ -167,7 +167,7 @@ def test_a_rollout_is_told_from_the_deployment_of_its_name_that_holds_its_templa
     write([old, holder], [holder], [holder])
     options = "--snapshot cluster.yaml --no-prometheus --set deploy/web:cpu=1500m --seeds 1 -j1 --no-report"
     text = invoke("plan", *options.split(), "--results", "out").output
-    assert "harms Rollout default/web" in text
+    assert "Rollout default/web" in text.partition("Harm: ")[2].partition("\n\n")[0]
     assert "Deployment default/web   requests.cpu" in text
 
 

@@ -93,4 +93,4 @@ def test_many_pending_pods_excuse_no_loss_of_a_running_one(tmp_path, replicas, c
     template_in(api)["spec"] |= {"priorityClassName": "high", "priority": 10}
     cluster.running(api)
     text = plan(tmp_path, cluster, f"--set=deploy/api:replicas={replicas}", "--fail-on=harm", code=code)
-    assert ("harms Deployment shop/web" in text) == bool(code)
+    assert ("Harm: Deployment shop/web would" in text) == bool(code)
