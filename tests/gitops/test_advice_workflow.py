@@ -204,6 +204,12 @@ def test_one_pull_request_edits_an_overlay_and_a_values_file(tmp_path):
     assert pull["body"].partition("becomes")[2].count("cpu: 200m") == 2
 
 
+def test_a_component_among_the_overlays_is_not_proposed_without_a_check(tmp_path, capsys):
+    remote = Remote(tmp_path, [deployment("web")])
+    assert remote.review(inputs={"overlay": "prod/advice", "folder": ""}, cpu="200m") == (2, [])
+    assert "name it in the input folder" in capsys.readouterr().out
+
+
 @pytest.mark.parametrize(
     "inputs", [{"branch": "main"}, {"branch": "a..b"}, {"folder": "absent"}, {"overlay": "prod\nx"}]
 )

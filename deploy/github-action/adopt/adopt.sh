@@ -30,6 +30,10 @@ fi
 ((${#targets[@]})) || fail "overlay must name an overlay, a folder of manifests or a values file"
 for target in "${targets[@]}"; do
   [[ -e $target ]] || fail "overlay names $target, which does not exist"
+  # The check reads only what a merge edits in its own files, so the patches of a component would pass unchecked.
+  if grep --quiet --no-messages "^kind: *[\"']\?Component" "$target"/{kustomization.yaml,kustomization.yml,Kustomization}; then
+    fail "$target is a component: name it in the input folder, and in overlay the overlay that lists it"
+  fi
 done
 if [[ -n $FOLDER ]]; then
   if ((${#targets[@]} > 1)) || [[ ! -d ${targets[0]} || ! -d $FOLDER ]]; then
@@ -99,6 +103,9 @@ if git diff --cached --quiet -- "${paths[@]}"; then
   withdraw "There is no new advice to merge."
 fi
 
+if [[ -z $FOLDER ]] && grep --quiet "^merged: .* is a new component" "$work/log"; then
+  fail "overlay names a folder without manifests: name the folder that you deploy"
+fi
 if [[ -n $FOLDER ]]; then
   mv "$work/before.yaml" "$work/old.yaml"
   rendered >"$work/new.yaml"
