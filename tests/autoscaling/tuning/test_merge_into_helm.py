@@ -8,7 +8,7 @@ from pathlib import Path
 import pytest
 import yaml
 
-from stowplan_autoscaling.edits.component import components_of
+from stowplan_autoscaling.edits.component import Components, components_of
 from stowplan_autoscaling.edits.edit import ObjectEdit, written_key
 from stowplan_autoscaling.edits.fields import value_at, with_field
 from stowplan_autoscaling.edits.helm_releases import releases_file
@@ -237,6 +237,59 @@ class TestValuesFile:
         merge = merge_into(advice, PROD)
         assert (merge.changed, "Name one with --helm-release" in merge.left[0]) == ([], True)
 
+    def test_an_image_that_is_named_after_the_release_fits_each_release(self):
+        write({"web/templates/web.yaml": template().replace(".Values.image", ".Release.Name")})
+        write({PROD: "resources: {requests: {cpu: 2}}\n", "web/values-api.yaml": ""})
+        api = installed("web/values-api.yaml", release="api")
+        advice, after = advised(api | installed(), ("api", MEMORY, "100Mi"), ("web", MEMORY, "300Mi"))
+        merge = merge_into(advice, PROD)
+        assert installed()["web"] == after["web"]
+        assert "was taken for the values of shop/web, the closest of 2 releases" in merge.warnings[0]
+
+    def test_a_sidecar_does_not_make_another_program_the_release(self):
+        write({"web/templates/web.yaml": template() + "      - {name: proxy, image: nginx}\n"})
+        advice, _ = advised(installed(), ("web", CPU, "250m"))
+        write({PROD: "image: example.org/mailer:2\n"})
+        assert merge_into(advice, PROD).changed == []
+
+    def test_the_defaults_of_a_chart_with_two_releases_stay(self):
+        defaults = Path("web/values.yaml")
+        test = installed(PROD.rename("test.yaml"), namespace="test")
+        test["web"]["spec"]["template"]["spec"]["containers"][0]["image"] = "web:2"
+        advice, _ = advised(installed(defaults), ("web", CPU, "250m"), others=test.values())
+        merge = merge_into(advice, defaults)
+        assert (merge.changed, "defaults of the releases shop/web, test/web" in merge.left[0]) == ([], True)
+
+    def test_a_target_is_no_earlier_layer_of_another(self):
+        write({"web/common.yaml": ""})
+        with pytest.raises(InputError, match=rf"common\.yaml: also has values for {PROD}"):
+            check_destination(Path("web/common.yaml"), Target(PROD, earlier_values=(Path("web/common.yaml"),)))
+
+    def test_a_link_to_another_values_file_is_refused(self):
+        Path("web/values-test.yaml").symlink_to(PROD.name)
+        with pytest.raises(InputError, match=f"values-test.yaml: is a link to {PROD}"):
+            check_destination(Path("web/values-test.yaml"))
+
+    def test_a_night_without_advice_leaves_nothing(self):
+        merge = merge_into(Components({}, {}), PROD)
+        assert (merge.changed, merge.left, merge.warnings) == ([], [], [])
+
+    def test_a_template_that_puts_the_values_into_themselves_is_no_obstacle(self):
+        write({"web/templates/zone.yaml": '{{ $_ := set .Values "root" .Values }}'})
+        assert_merged(("web", CPU, "250m"))
+
+    def test_a_values_file_that_removes_a_default_keeps_it_removed(self):
+        write({"web/values.yaml": DEFAULTS.replace("1Gi}", "1Gi}\n  limits: {cpu: 2}")})
+        write({PROD: "resources:\n  limits: null\n"})
+        assert_merged(("web", MEMORY, "300Mi"))
+        assert "would also change Deployment shop/web" in left_of(("web", LIMIT, "2Gi"))
+
+    def test_a_merge_key_gets_its_own_value_without_the_anchor_changing(self):
+        write({"web/templates/worker.yaml": template("-worker", ".Values.worker.resources")})
+        worker = "worker:\n  resources:\n    requests:\n      <<: *size\n      ephemeral-storage: 1Gi\n"
+        write({PROD: f"resources:\n  requests: &size\n    cpu: 2\n{worker}"})
+        assert_merged(("web-worker", MEMORY, "300Mi"))
+
     @pytest.mark.parametrize(
         "text",
         ["tcp:\n  22: git\nimage: a\nimage: web:1\n", "---\n", "{}", "\ufeffresources:\r\n  limits: {}  # none\r\n"],
@@ -255,6 +308,7 @@ class TestValuesFile:
         ("files", "target", "message"),
         [
             ({}, "web/values.yaml", "has the defaults that values-prod.yaml build on"),
+            ({"web/envs/eu/prod.yaml": "image: a"}, "web/values.yaml", "the defaults that envs, values-prod.yaml"),
             ({}, "web", "is a Helm chart: name the values file"),
             ({}, "web/values-typo.yaml", "is no file"),
             ({PROD: "image: ENC[x]\nsops:\n  mac: x\n"}, PROD, "encrypted with SOPS"),
@@ -272,6 +326,18 @@ class TestValuesFile:
         write(files)
         with pytest.raises(InputError, match=message):
             check_destination(Path(target))
+
+    def test_a_file_in_utf_16_is_not_converted(self):
+        PROD.write_text("image: web:1\n", encoding="utf-16")
+        with pytest.raises(InputError, match="is not saved as UTF-8"):
+            check_destination(PROD)
+
+    def test_the_defaults_are_edited_if_only_files_of_tests_and_programs_lie_beside_them(self):
+        PROD.unlink()
+        write({"web/ci/small-values.yaml": "image: a", "web/files/app.yaml": "image: a", "web/rules/a.yaml": "a: 1"})
+        defaults = Path("web/values.yaml")
+        advice, after = advised(installed(defaults), ("web", CPU, "250m"))
+        assert (merge_into(advice, defaults).left, installed(defaults)) == ([], after)
 
     def test_a_missing_or_slow_helm_gets_one_line(self, monkeypatch):
         monkeypatch.setattr(charts, "_SECONDS", 0)
@@ -359,6 +425,8 @@ def test_a_helm_release_gets_the_request_and_keeps_its_limit(monkeypatch, is_ove
         (RELEASE.replace("4Gi", "6Gi"), [], "No block of its values equals"),
         (RELEASE, [workload("web", SIZE, "test")], "several namespaces"),
         (f"{RELEASE}  postRenderers: [{{kustomize: {{patches: [patch: resources]}}}}]\n", [], "postRenderers"),
+        (RELEASE.replace("- name: app", "- enabled: false"), [], "is not enabled"),
+        (f"{RELEASE}  valuesFrom: [{{targetPath: app.resources.requests.memory}}]\n", [], "valuesFrom"),
         (f"{RELEASE}sops: {{mac: x}}\n", [], "encrypted with SOPS"),
     ],
 )
@@ -369,6 +437,31 @@ def test_a_doubtful_block_is_left_with_the_name_of_the_request_and_the_file(text
     )
     (left,) = merge.left
     assert (merge.changed, [part in left for part in (reason, "requests.memory", "apps/web.yaml")]) == ([], [True] * 3)
+
+
+@pytest.mark.parametrize("block", [{"requests": {"memory": "900Mi"}}, {"limits": {"cpu": None}}])
+def test_a_container_without_resources_does_not_get_the_block_of_another(block):
+    write({"apps/web.yaml": f"{RELEASE}    cache: {json.dumps(block)}\n"})
+    cache = workload("cache", {"requests": block.get("requests", {})})
+    merge = merge_into(advised({"web": workload("web", {})}, ("web", MEMORY, "900Mi"), others=[cache])[0], Path("apps"))
+    assert (merge.changed, len(merge.left)) == ([], 1)
+
+
+@pytest.mark.parametrize("patch", ["", "  values:\n    replicas: 2\n"])
+def test_the_helm_release_of_a_shared_base_gets_its_values_in_the_overlay(monkeypatch, patch):
+    monkeypatch.setenv("PATH", f"{Path(program('kustomize')).parent}{os.pathsep}{os.environ['PATH']}")
+    overlay = "resources: [../base]\nnamespace: shop\n"
+    write({"base/web.yaml": RELEASE, "base/kustomization.yaml": "resources: [web.yaml]\n"})
+    write({"test/kustomization.yaml": overlay, "prod/kustomization.yaml": overlay})
+    if patch:
+        write({"prod/web.yaml": RELEASE.partition("  values")[0] + patch})
+        write({"prod/kustomization.yaml": f"{overlay}patches: [path: web.yaml]\n"})
+    advice, _ = advised({"web": workload("web", SIZE)}, ("web", CPU, "50m"), ("web", MEMORY, "900Mi"))
+    merge = merge_into(advice, Path("prod"))
+    built = yaml.safe_load(subprocess.run(["kustomize", "build", "prod"], capture_output=True, check=True).stdout)
+    resources = {"requests": {"cpu": "50m", "memory": "900Mi"}, "limits": {"memory": "4Gi"}}
+    assert (merge.left, built["spec"]["values"]["containers"]) == ([], [{"name": "app", "resources": resources}])
+    assert Path("base/web.yaml").read_text() == RELEASE
 
 
 def test_an_object_that_two_targets_hold_is_edited_in_neither():

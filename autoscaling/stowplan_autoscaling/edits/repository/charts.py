@@ -23,11 +23,14 @@ from .kustomizations import readable_documents
 from .rendering import Drafts, RenderError, objects_among, shown_path
 
 CHART_FILE: Final = "Chart.yaml"
+DEFAULTS_FILE: Final = "values.yaml"
 
 _SECONDS: Final = 60
 _LONGEST_QUOTE: Final = 300
 _SKIP_SCHEMA: Final = "--skip-schema-validation"
 _VALUES_TEMPLATE: Final = "templates/stowplan-values.yaml"
+_PRINT_VALUES: Final = 'values: {{ toJson .Values | default "{}" | quote }}\n'
+"""toJson gives no text if a template has put the values into themselves."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -39,6 +42,11 @@ class Chart:
     release: str = "release-name"
     namespace: str = "default"
     kubernetes_version: str = ""
+
+    @property
+    def name(self) -> str:
+        """The name in Chart.yaml."""
+        return next((str(at(metadata).get("name")) for metadata in readable_documents(self.folder / CHART_FILE)), "")
 
     @property
     def names(self) -> set[str]:
@@ -68,7 +76,7 @@ class Chart:
                 ignore_dangling_symlinks=True,
             )  # fmt: skip
             (copy / _VALUES_TEMPLATE).parent.mkdir(exist_ok=True)
-            (copy / _VALUES_TEMPLATE).write_text("values: {{ toJson .Values | quote }}\n")
+            (copy / _VALUES_TEMPLATE).write_text(_PRINT_VALUES)
             printed = self._template(copy, {}, f"--show-only={_VALUES_TEMPLATE}")
         return at(json.loads(_documents(printed)[0]["values"]))
 

@@ -2,16 +2,16 @@
 
 from __future__ import annotations
 
-from collections.abc import Callable, Iterator, Mapping
+from collections.abc import Callable, Mapping
 from pathlib import Path
 from typing import Any, Final
 
 from stowplan_autoscaling.edits.edit import Object, written_key
-from stowplan_autoscaling.edits.fields import with_field
+from stowplan_autoscaling.edits.fields import value_at, with_field
 from stowplan_autoscaling.edits.helm_releases import HelmReleases, ReleaseRecord
 from stowplan_autoscaling.edits.undo import ObjectRecord
 from stowplan_autoscaling.inputs.keys import Key
-from stowplan_autoscaling.loading.owners import at
+from stowplan_autoscaling.loading.owners import at, entries
 
 from .places import Field
 from .rendering import shown_path
@@ -48,13 +48,15 @@ class FluxValues:
             elif doubt := self._doubt_about(release, manifests, record.target):
                 selection.leave(value, f"{by_hand}. {doubt}")
             else:
-                blocks = list(_blocks_for(release, record, value.container, manifest))
+                blocks = _blocks_for(release, record, value.container, manifest)
                 if _has_twin(release, record.target, value.container):
                     selection.leave(value, f"{by_hand}. Another container of the release has the same resources")
                 elif len(blocks) > 1:
                     selection.leave(value, f"{by_hand}. Several blocks of its values equal the container's resources")
                 elif not blocks:
                     selection.leave(value, f"{by_hand}. No block of its values equals the resources in the cluster")
+                elif _is_disabled(manifest, blocks[0]):
+                    selection.leave(value, f"{by_hand}. The only block that equals its resources is not enabled")
                 else:
                     selection.consider(record, value, Field(manifest, (*blocks[0], *value.edit.path[-2:])))
 
@@ -81,6 +83,9 @@ class FluxValues:
         patches = [text for _, text in walk(at(manifests[0], "spec").get("postRenderers")) if isinstance(text, str)]
         if any("resources" in text for text in patches):
             return f"Its postRenderers may set the resources of {workload.name}"
+        sources = entries(at(manifests[0], "spec"), "valuesFrom")
+        if any("resources" in str(source.get("targetPath")) for source in sources):
+            return f"A targetPath of its valuesFrom may set the resources of {workload.name}"
         return ""
 
 
@@ -99,17 +104,28 @@ def _has_twin(release: ReleaseRecord, workload: Key, container: str) -> bool:
     return bool(own) and sum(same_resources(own, other) for other in resources.values()) > 1
 
 
-def _blocks_for(release: ReleaseRecord, record: ObjectRecord, container: str, manifest: Object) -> Iterator[FieldPath]:
-    """Yield the blocks of the values that equal a container's resources, with or without the advice."""
-    today = advised = _resources_of(release).get((record.target, container))
+def _blocks_for(release: ReleaseRecord, record: ObjectRecord, container: str, manifest: Object) -> list[FieldPath]:
+    """Return the blocks of the values that equal a container's resources, with or without the advice."""
+    running = _resources_of(release)
+    today = advised = running.get((record.target, container))
+    if found := _blocks_equal_to(today, manifest):
+        return found
+    # Until Flux has synced a merge, only its result is there. But that block may be another container's.
     for value in values_of(record):
         if value.container == container:
             advised = with_field(advised, value.edit.path[-2:], value.edit.new)
-    blocks = [
-        (path, block) for path, block in walk(at(manifest, *_VALUES)) if at(block, "requests") or at(block, "limits")
-    ]
-    # Until Flux has synced a merge, only its result is there.
-    for resources in (today, advised):
-        if found := [(*_VALUES, *path) for path, block in blocks if same_resources(block, resources)]:
-            yield from found
-            return
+    if any(same_resources(advised, other) for other in running.values()):
+        return []
+    return _blocks_equal_to(advised, manifest)
+
+
+def _blocks_equal_to(resources: Any, manifest: Object) -> list[FieldPath]:
+    """Return the paths of the values that have these resources. Having none is no sign of belonging together."""
+    if same_resources(resources, {}):
+        return []
+    return [path for path, block in walk(at(manifest, *_VALUES), _VALUES) if same_resources(block, resources)]
+
+
+def _is_disabled(manifest: Object, block: FieldPath) -> bool:
+    """Return whether a block lies in a part of the values that says `enabled: false`."""
+    return any(at(value_at(manifest, block[:depth])).get("enabled") is False for depth in range(len(block)))

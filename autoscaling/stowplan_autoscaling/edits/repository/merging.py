@@ -47,7 +47,8 @@ def merge_into(advice: Components, *targets: Path | Target) -> Merge:
     repository, record, helm = _Repository(targets), _record_of(advice), releases_in(advice.undo)
     merge = Merge(targets=repository.paths, prediction=record.prediction)
     editors: list[OwnFiles | ValuesFile] = [repository.own_files(folder, helm, merge) for folder in repository.folders]
-    editors += [ValuesFile(target, helm, merge) for target in repository.values_files]
+    if record.objects:
+        editors += [ValuesFile(target, helm, merge) for target in repository.values_files]
     holders = {
         own.target: [editor for editor in editors if not own.is_added and editor.holds(own)] for own in record.objects
     }
@@ -114,6 +115,10 @@ class _Repository:
                 self.components.append(target.path)
             else:
                 self.folders.append(target.path)
+        for target in self.values_files:
+            for layer in set(target.earlier_values).intersection(self.paths):
+                message = f"also has values for {shown_path(target.path)}, so an edit would change that release too"
+                raise InputError(shown_path(layer), "", "", f"{message}: name only the file that comes last")
 
     def includes(self, path: Path) -> Includes:
         """Return the kustomizations of the repository around a path. Each repository is read once."""
@@ -171,6 +176,9 @@ def is_values_file(path: Path) -> bool:
 
 def _resolved(target: Path | Target) -> Target:
     path, chart, earlier_values, release = target if isinstance(target, Target) else Target(target)
+    if path.is_symlink() and path.is_file():
+        message = f"is a link to {shown_path(path.resolve())}, which others may use: name that file, or make a copy"
+        raise InputError(str(path), "", "", message)
     return Target(path.resolve(), chart and chart.resolve(), tuple(file.resolve() for file in earlier_values), release)
 
 

@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Iterator, Mapping, Sequence
 from dataclasses import replace
 from pathlib import Path
-from typing import Any, NamedTuple
+from typing import Any, Final, NamedTuple
 
 from stowplan_autoscaling.edits.adoption import MERGED_FILE
 from stowplan_autoscaling.edits.edit import Object
@@ -13,12 +13,13 @@ from stowplan_autoscaling.edits.fields import FieldEdit
 from stowplan_autoscaling.edits.helm_releases import HelmReleases
 from stowplan_autoscaling.edits.undo import ObjectRecord
 from stowplan_autoscaling.edits.yaml_text import YamlText
+from stowplan_autoscaling.inputs.encoding import wide_encoding
 from stowplan_autoscaling.inputs.errors import InputError
 from stowplan_autoscaling.inputs.keys import Key
 from stowplan_autoscaling.loading.owners import at
 from stowplan_autoscaling.spec.errors import some_of
 
-from .charts import CHART_FILE, Chart
+from .charts import CHART_FILE, DEFAULTS_FILE, Chart
 from .kustomizations import MANIFEST_SUFFIXES, git_root, readable_documents
 from .places import Field, is_encrypted
 from .probing import texts_in
@@ -28,6 +29,9 @@ from .rendering import RenderError, shown_path
 from .selection import Selection
 from .value_keys import ValueKey, ValueKeys
 from .values import Merge, Rendered
+
+_NO_VALUES: Final = frozenset({"templates", "charts", "crds", "files", "ci", "test", "tests", "examples", "docs"})
+"""No cluster gets its values from these folders of a chart."""
 
 
 class Target(NamedTuple):
@@ -50,6 +54,8 @@ def chart_of(target: Target) -> Chart:
         if not path.is_file():
             raise InputError(shown_path(path), "", "", "is no file: name an existing values file")
     data = file.read_bytes()
+    if wide_encoding(data):
+        raise refused("is not saved as UTF-8: save it so")
     if is_encrypted(data):
         raise refused("is encrypted with SOPS, and is never edited: name a plain values file")
     if any({"apiVersion", "kind"} <= at(value).keys() for value in readable_documents(file)):
@@ -64,7 +70,7 @@ def chart_of(target: Target) -> Chart:
     if not (folder / CHART_FILE).is_file():
         raise InputError(shown_path(folder), "", "", f"has no {CHART_FILE}: --helm-chart takes the folder of a chart")
     files = [*target.earlier_values, file]
-    if file == folder / "values.yaml":
+    if file == folder / DEFAULTS_FILE:
         if others := [path.name for path in sorted(folder.iterdir()) if _overrides(path, file)]:
             raise refused(f"has the defaults that {some_of(others)} build on: name the values file of this cluster")
         files = [file, *target.earlier_values]
@@ -77,7 +83,9 @@ def _overrides(path: Path, defaults: Path) -> bool:
     if path == defaults or path.name == CHART_FILE or path.name.startswith(".") or "schema" in path.name:
         return False
     if path.is_dir():
-        return "values" in path.name
+        if path.name in _NO_VALUES or path.is_symlink():
+            return "values" in path.name
+        return "values" in path.name or any(_overrides(inner, defaults) for inner in path.iterdir())
     if path.suffix not in MANIFEST_SUFFIXES:
         return False
     keys = [{key for value in readable_documents(file) for key in at(value)} for file in (path, defaults)]
@@ -94,10 +102,15 @@ class ValuesFile:
         self._before = Rendered([])
         try:
             if target.release is None:
-                self._chart = as_installed(self._chart, helm)
+                self._chart, choices = as_installed(self._chart, self.path, helm)
+                if choices > 1:
+                    merge.warnings.append(
+                        f"{shown_path(self.path)} was taken for the values of {self._chart.namespace}/"
+                        f"{self._chart.release}, the closest of {choices} releases. --helm-release names another"
+                    )
             self._before = Rendered(self._chart.render({}))
         except NoReleaseError as error:
-            merge.left.append(f"{shown_path(self.path)} got no advice, since {error}. Name one with --helm-release")
+            merge.left.append(f"{shown_path(self.path)} got no advice, since {error}")
         self._random: list[tuple[Key, FieldEdit]] = []
         self._selection = Selection(self.path, self.path.with_name(f".{self.path.stem}{MERGED_FILE}"), merge)
 
