@@ -100,4 +100,4 @@ def test_the_answer_names_the_release_and_the_values(metadata, releases):
     live["metadata"] |= metadata
     notes = list(release_notes([cut(live)]))
     assert [each.subject for each in notes] == releases
-    assert all("cpu 7m for Deployment shop/web" in each.reason for each in notes)
+    assert all("cpu request 7m for Deployment shop/web" in each.reason for each in notes)
