@@ -236,6 +236,6 @@ def _packing(loaded: LoadedSimulation, inventory: Inventory) -> Iterator[Change]
         edits=(Edit(field="scoringStrategy", before=DEFAULT_SCHEDULER_NAME, after="MostAllocated"),),
         patches=(ObjectEdit("", None, added), *moves),
         spec={"schedulerProfiles": {"configuration": {**configuration, "profiles": [profile]}}},
-        manual="Install the Stowplan operator first: without it, pods with this schedulerName stay Pending.",
+        manual="Install the Stowplan operator with its scheduler first, or pods with this schedulerName stay Pending.",
         reason="New pods go to the fullest nodes, so that others run empty.",
     )

@@ -87,7 +87,7 @@ class Refusal:
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class Hold:
-    """Why a gate keeps a good specification from running. `is_refusal`: it has decided, and is not just waited for."""
+    """Why a good specification may not run, such as its gate. `is_refusal`: that is decided, and not waited for."""
 
     reason: str
     message: str

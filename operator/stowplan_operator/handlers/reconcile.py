@@ -17,6 +17,8 @@ from collections.abc import Collection, Mapping, Sequence
 from dataclasses import dataclass, field, replace
 from typing import Any, Final
 
+from stowplan_operator.resources.profile_status import NO_SCHEDULER
+
 from .accepted import Accepted, Memory
 from .choosing import Compiler, Hold, Verdict, choose
 from .figures import NAMES, figures_due_at
@@ -57,8 +59,8 @@ _OWN_FIELDS: Final = (
 )
 """Of status, beside the conditions."""
 
-_NO_SCHEDULER: Final = Hold(
-    reason="NoScheduler",
+_WITHOUT_SCHEDULER: Final = Hold(
+    reason=NO_SCHEDULER,
     message="Stowplan is installed without a scheduler. To run profiles, upgrade it with the Helm value "
     "workers.runtime=child or workers.runtime=deployment, or apply deploy/kustomize/default.",
     is_refusal=True,
@@ -117,7 +119,7 @@ def reconcile(situation: Situation, compiler: Compiler, settings: GroupSettings,
     )
     if settings.runtime == NO_RUNTIME:
         # Not even a last good spec runs. It stays in the memory, for when the scheduler is installed again.
-        holds = {profile.uid: _NO_SCHEDULER for profile in situation.profiles}
+        holds = {profile.uid: _WITHOUT_SCHEDULER for profile in situation.profiles}
         verdicts = choose(situation.profiles, {}, compiler, situation.urls, holds)
     else:
         verdicts = choose(situation.profiles, situation.memory, compiler, situation.urls, simulating.holds)

@@ -22,6 +22,7 @@ from stowplan_autoscaling.loading.running_schedulers import (
 )
 from stowplan_autoscaling.spec.errors import some_of
 from stowplan_operator.resources.documents import configuration_of
+from stowplan_operator.resources.profile_status import LEFT_OUT, lacks_scheduler
 
 from .manifest_files import Files
 from .scheduler_documents import SchedulerDocument, documents_in, is_profile
@@ -107,6 +108,9 @@ def _active_documents(
     """Yield those that can be used. A flaw that the change does not introduce stops nothing."""
     for source, objects in files.items():
         for value in objects:
+            if is_profile(value) and lacks_scheduler(value):
+                warnings.append(LEFT_OUT.format(value["metadata"]["name"]))
+                continue
             try:
                 yield from (document for document in documents_in(value, source, third_party) if document.is_active)
             except InputError as error:

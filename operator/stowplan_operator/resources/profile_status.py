@@ -6,7 +6,8 @@ floats: shares are whole percents.
 
 from __future__ import annotations
 
-from typing import Annotated, Final
+from collections.abc import Mapping
+from typing import Annotated, Any, Final
 
 from pydantic import Field
 
@@ -18,8 +19,20 @@ from .run_status import GateStatus, Prediction
 CONDITIONS: Final = ("Ready", "Accepted", "Programmed", "Degraded", "Paused")
 """Ready sums up the others. Degraded and Paused are bad news when True, the others when False."""
 
+NO_SCHEDULER: Final = "NoScheduler"
+"""The reason of Ready while Stowplan is installed without a scheduler."""
+LEFT_OUT: Final = "SchedulerProfile {} is left out, because Stowplan is installed without a scheduler"
+
 _HASH_LENGTH: Final = 64
 _Names = Annotated[tuple[Annotated[str, Field(max_length=63)], ...], FromList]
+
+
+def lacks_scheduler(profile: Mapping[str, Any]) -> bool:
+    """Return whether a SchedulerProfile of a cluster says that nothing there can run it."""
+    match profile:
+        case {"status": {"conditions": [*conditions]}}:
+            return any(isinstance(entry, Mapping) and entry.get("reason") == NO_SCHEDULER for entry in conditions)
+    return False
 
 
 class LastGood(Part):

@@ -21,6 +21,7 @@ from stowplan_autoscaling.loading.kinds import ADMISSION_POLICIES, KINDS, Object
 from stowplan_autoscaling.loading.running_schedulers import is_routing_policy
 from stowplan_operator.api.connection import Connection
 from stowplan_operator.resources import ProfileError, compile_for_simulation, configuration_of, read_profile
+from stowplan_operator.resources.profile_status import LEFT_OUT, lacks_scheduler
 
 from .anonymizer import Anonymizer
 from .events import list_events
@@ -164,6 +165,9 @@ def _active(profiles: list[Object], result: SnapshotResult) -> dict[str, str]:
     found: dict[str, dict[str, Any]] = {}
     # Of two profiles with one schedulerName, the older runs.
     for value in sorted(profiles, key=lambda each: each["metadata"].get("creationTimestamp", "")):
+        if lacks_scheduler(value):
+            result.notes.append(LEFT_OUT.format(value["metadata"]["name"]))
+            continue
         try:
             profile = read_profile(value)
             if profile.spec.rollout.mode == "Active":

@@ -2,7 +2,11 @@
 
 import pytest
 
+from stowplan_autoscaling.loading.running_schedulers import running_schedulers
 from stowplan_operator.handlers.groups import NO_RUNTIME, GroupSettings
+from stowplan_operator.planning.scheduler_baseline import with_base_schedulers
+from stowplan_operator.snapshot.redaction import redact
+from stowplan_operator.snapshot.writing import SnapshotResult, _active
 from support.situations import BAD, PACK, SETTINGS, Cluster, profile
 
 WITHOUT = GroupSettings(runtime=NO_RUNTIME)
@@ -47,3 +51,19 @@ def test_a_running_profile_stops_and_its_last_good_spec_returns_with_the_schedul
     cluster.settle()
     assert cluster.status("dense")["lastGood"]["generation"] == 1
     assert cluster.status("dense")["running"]["mode"] == "Active"
+
+
+@pytest.mark.parametrize(("settings", "runs"), [(SETTINGS, True), (WITHOUT, False)], ids=["default", "no scheduler"])
+def test_a_plan_counts_on_a_profile_only_if_there_is_a_scheduler(settings, runs):
+    """Otherwise a change that points a workload at the profile would pass, and its pods would stay Pending."""
+    cluster = Cluster(profile("dense", PACK))
+    cluster.group_settings = settings
+    cluster.settle()
+    head = {"apiVersion": "stowplan.io/v1alpha1", "kind": "SchedulerProfile"}
+    stored = {**head, **profile("dense", PACK), "status": cluster.status("dense")}
+    listing, warnings = SnapshotResult(), []
+    assert bool(_active([stored], listing)) == runs
+    of_dump = with_base_schedulers([redact(stored)], {}, {}, warnings)
+    assert ("dense" in running_schedulers(of_dump, {}).profiles) == runs
+    expected = [] if runs else ["SchedulerProfile dense is left out, because Stowplan is installed without a scheduler"]
+    assert listing.notes == warnings == expected
