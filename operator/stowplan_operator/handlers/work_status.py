@@ -50,13 +50,14 @@ def _unrouted(profile: Observed, running: Running, work: ProfileWork, now: int) 
     listed = _listed(profile.status)
     names = []
     for name, arrival in work.arrivals.items():
-        last_miss = arrival.last_miss if arrival is not None else ""
-        if name in listed:
-            has_reached = arrival is not None and arrival.scheduler_name == running.compiled.scheduler_name
-            # A worker that was restarted does not know the misses before it became ready.
-            is_unrouted = not has_reached or (last_miss or ready_since) > held_since
+        if arrival is None:
+            # A worker that was restarted has seen no pod yet, which clears nothing.
+            is_unrouted = name in listed
+        elif name in listed:
+            has_reached = arrival.scheduler_name == running.compiled.scheduler_name
+            is_unrouted = not has_reached or max(arrival.last_miss, arrival.watched_since) > held_since
         else:
-            is_unrouted = is_routing and last_miss > max(ready_since, held_since)
+            is_unrouted = is_routing and arrival.last_miss > max(ready_since, held_since)
         if is_unrouted:
             names.append(name)
     return names

@@ -32,6 +32,8 @@ class Arrival(msgspec.Struct, frozen=True, rename="camel"):
     scheduler_name: str
     last_miss: str = ""
     """When the newest pod was created that went to kube-scheduler, if there was one."""
+    watched_since: str = ""
+    """When the first pod was created that this worker saw there. It does not know about earlier misses."""
 
 
 class ProfileWork(msgspec.Struct, frozen=True, kw_only=True, rename="camel"):
@@ -74,10 +76,9 @@ class LabelledNamespaces:
         if not own or scheduler not in (DEFAULT_SCHEDULER_NAME, *own):
             return
         created = pod.metadata.creation_timestamp or ""
-        last_miss = self._arrivals[namespace].last_miss if namespace in self._arrivals else ""
-        if scheduler not in own:
-            last_miss = max(last_miss, created)
-        self._arrivals[namespace] = Arrival(created, scheduler, last_miss)
+        earlier = self._arrivals.get(namespace) or Arrival(created, scheduler, watched_since=created)
+        last_miss = earlier.last_miss if scheduler in own else max(earlier.last_miss, created)
+        self._arrivals[namespace] = Arrival(created, scheduler, last_miss, earlier.watched_since)
 
     def arrivals(self, profile: str) -> dict[str, Arrival | None]:
         """Return the newest pod of each namespace whose label names a SchedulerProfile."""

@@ -90,6 +90,21 @@ def test_a_pod_that_misses_the_profile_is_reported_until_one_reaches_it():
     assert "Unrouted" not in site.cluster.shown("dense")
 
 
+def test_a_worker_that_is_replaced_while_the_profile_stays_ready_does_not_end_the_hold():
+    site = Site(namespace("images"))
+    site.report(after=24 * 3600)
+    site.create("forgotten", DEFAULT)
+    site.report()
+    site.start_worker(namespace("images"))
+    site.create("patched", "dense")
+    site.report()
+    assert "Unrouted" in site.cluster.shown("dense")
+    site.report(after=HOLD_MINUTES * 60 - 60)
+    site.create("patched-again", "dense")
+    site.report()
+    assert "Unrouted" not in site.cluster.shown("dense")
+
+
 def test_a_namespace_stays_reported_for_a_fixed_time_after_the_last_miss():
     site = Site(namespace("images"))
     site.desk.lose(site.create("forgotten", DEFAULT))
