@@ -73,6 +73,17 @@ tests:
     exp_alerts:
     - exp_labels: {severity: warning, kind: NodePool, name: web}
       exp_annotations: {summary: A Stowplan resource is degraded., description: 'Run: kubectl describe NodePool.stowplan.io web'}
+- name: 'StowplanResourceDegraded: a status that the API server refuses'
+  interval: 1m
+  input_series:
+  - {series: 'stowplan_condition{kind="SchedulerProfile",name="pack",type="Degraded"}', values: '0x30'}
+  - {series: 'stowplan_condition{kind="SchedulerProfile",name="pack",type="StatusRefused"}', values: 1x30}
+  alert_rule_test:
+  - alertname: StowplanResourceDegraded
+    eval_time: 15m
+    exp_alerts:
+    - exp_labels: {severity: warning, kind: SchedulerProfile, name: pack}
+      exp_annotations: {summary: A Stowplan resource is degraded., description: 'Run: kubectl describe SchedulerProfile.stowplan.io pack'}
 - name: 'StowplanProfileNotRunning: a profile that never ran pages nobody'
   interval: 1m
   input_series:

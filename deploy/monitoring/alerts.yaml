@@ -26,7 +26,7 @@ groups:
       description: "Run: kubectl describe {{ $labels.kind }}.stowplan.io {{ $labels.name }}"
   - alert: StowplanResourceDegraded
     expr: |
-      max by (kind, name) (stowplan_condition{type="Degraded"}) == 1
+      max by (kind, name) (stowplan_condition{type=~"Degraded|StatusRefused"}) == 1
         unless max by (kind, name) (stowplan_condition{type="Accepted"}) == 0
     for: 10m
     labels: {severity: warning}

@@ -29,8 +29,8 @@ from .objects import Objects
 from .observed import Observed, WorkerReport
 from .pool_metrics import PoolMetrics
 from .pool_status import pool_status
-from .reconcile import StatusWrite
-from .transitions import NORMAL, WARNING, Happening, happenings
+from .reconcile import status_write
+from .transitions import NORMAL, WARNING, Happening
 from .writing import StatusWriter, event_of
 
 log = logging.getLogger("stowplan.operator.pools")
@@ -179,8 +179,7 @@ class NodePools:
                 if wait > 0:
                     due = min(due, wait)
                     continue
-            told = tuple(happenings(NODE_POOL, pool.name, pool.uid, pool.status, status))
-            write = StatusWrite(kind=NODE_POOL, name=pool.name, uid=pool.uid, status=status, happenings=told)
+            write = status_write(NODE_POOL, pool, status)
             self._written_at[pool.uid] = time.monotonic()
             try:
                 due = min(due, await self._writer.write(write) or due)

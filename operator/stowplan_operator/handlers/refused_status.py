@@ -9,15 +9,17 @@ from typing import Any, Final
 
 from stowplan_operator.api.errors import ApiError
 
-from .conditions import condition, conditions_of, written
+from .conditions import Condition, condition, conditions_of, written
 from .names import SIMULATION, STATUS_REFUSED
 from .observed import Observed, entries, mapping
 from .reconcile import StatusWrite, status_write
 from .simulations.status import run_status
+from .transitions import WARNING, Happening
 
 _REFUSING_CODES: Final = frozenset({400, 413, 422})
 _REFUSING_TEXT: Final = re.compile(r"failed to create typed patch object|too large|denied (the )?request")
 """A wrong type and etcd's size limit are answered with 500, and admission may answer with 403."""
+_REFUSED: Final = "The API server refused the status. Check that the CRDs are those of this version."
 _OF_THE_RUN: Final = ("startTime", "completionTime", "requestedAt")
 
 
@@ -28,8 +30,7 @@ def is_refusal(error: ApiError) -> bool:
 
 def replacements(refused: StatusWrite, about: Observed, error: ApiError, now: int) -> Iterator[StatusWrite]:
     """Yield the statuses to try in place of a refused one, the most complete first."""
-    why = f"The API server refused the status. Check that the CRDs are those of this version. It said: {error.message}"
-    notice = condition(STATUS_REFUSED, True, STATUS_REFUSED, why, about.generation)
+    notice = _notice(about, error)
     result = mapping(refused.status.get("result"))
     if refused.kind == SIMULATION and "completionTime" in result and "progress" not in result:
         # The run has failed. The schedule and the next request start from its times.
@@ -43,6 +44,26 @@ def replacements(refused: StatusWrite, about: Observed, error: ApiError, now: in
     status: dict[str, Any] = dict(about.status)
     if "running" in refused.status:
         status["running"] = refused.status["running"]
+    if "summary" in refused.status:
+        # The columns would otherwise keep an answer that may be about an earlier spec.
+        status["summary"] = {"state": STATUS_REFUSED, "message": _REFUSED}
     conditions = entries(refused.status.get("conditions"))
     status["conditions"] = [*conditions, *written([notice], conditions_of(about.status), now)]
     yield status_write(refused.kind, about, status)
+
+
+def refusal_warning(kind: str, about: Observed, error: ApiError) -> Happening:
+    """Return the Warning for an object of which the server takes no status at all."""
+    return Happening(
+        kind=kind,
+        name=about.name,
+        uid=about.uid,
+        type=WARNING,
+        reason=STATUS_REFUSED,
+        action=STATUS_REFUSED,
+        note=_notice(about, error).message,
+    )
+
+
+def _notice(about: Observed, error: ApiError) -> Condition:
+    return condition(STATUS_REFUSED, True, STATUS_REFUSED, f"{_REFUSED} It said: {error.message}", about.generation)

@@ -17,7 +17,7 @@ from .listing import OURS
 from .names import API_VERSION, STATUS_MANAGER
 from .objects import Objects
 from .reconcile import StatusWrite
-from .refused_status import is_refusal, replacements
+from .refused_status import is_refusal, refusal_warning, replacements
 from .transitions import Happening
 from .write_budget import WriteBudget
 
@@ -82,6 +82,7 @@ class StatusWriter:
                     raise
             else:
                 return True
+        self._events.emit(event_of(refusal_warning(refused.kind, about, refusal)))
         return False
 
     async def _apply(self, write: StatusWrite) -> None:

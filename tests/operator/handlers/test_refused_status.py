@@ -2,6 +2,7 @@
 
 import asyncio
 import json
+from dataclasses import replace
 from types import SimpleNamespace
 
 import pytest
@@ -44,10 +45,10 @@ class Server:
 
     def write(self, status):
         """Return the Warnings of a write."""
-        events = []
-        writer = StatusWriter(self, SimpleNamespace(emit=events.append), self.objects)
+        self.events = []
+        writer = StatusWriter(self, SimpleNamespace(emit=self.events.append), self.objects)
         asyncio.run(writer.apply(status_write(self.kind, self.stored, status)))
-        return [event.reason for event in events if event.type == "Warning"]
+        return [event.reason for event in self.events if event.type == "Warning"]
 
     def finish(self, day, message, **more):
         result = {"reason": "Completed", "message": message, "findingCount": 0, **more}
@@ -106,7 +107,28 @@ def test_no_answer_is_given_up_for_trouble_that_passes(code, message, is_replace
     else:
         with pytest.raises(ApiError, match=str(code)):
             server.finish(1, "First.")
-        assert server.stored.status == {}
+        assert (server.stored.status, server.events) == ({}, [])
+
+
+def test_there_is_a_warning_even_if_every_status_is_refused():
+    server = Server("Simulation", NIGHTLY)
+    server.refuses = "conditions"
+    with pytest.raises(ApiError, match="422"):
+        server.finish(1, "First.")
+    (event,) = server.events
+    assert (event.type, event.reason, event.regarding.uid) == ("Warning", "StatusRefused", "u")
+    assert "status.x: Invalid value" in event.note
+
+
+def test_the_columns_show_no_earlier_answer_while_the_status_of_a_run_is_refused():
+    server = Server("Simulation", NIGHTLY)
+    server.finish(1, "First.", saving="9 USD")
+    server.refuses = "progress"
+    edited = replace(server.stored, generation=2)
+    running = {"reason": "Running", "message": "it runs", "progress": "loading"}
+    assert server.write(run_status(edited, running, 0)) == ["StatusRefused"]
+    summary = server.stored.status["summary"]
+    assert (summary["state"], summary.keys()) == ("StatusRefused", {"state", "message"})
 
 
 def test_an_empty_part_is_left_out_and_a_zero_is_not():
