@@ -25,6 +25,9 @@ def with_drills(outcome: Outcome, report: DrillReport | None, *, is_gate: bool, 
     report = RealNames(report.rollouts).view(report)
     drills = sorted(report.drills, key=lambda each: -SEVERITY[each.status])
     outcome = msgspec.structs.replace(outcome, drills=[_status_of(each) for each in drills[:MAX_DRILLS]])
+    if "payback" in outcome.summary:
+        message = f"{outcome.message} In the drills, the change is the rollback. {wording.heading(report)}"
+        return msgspec.structs.replace(outcome, message=message)
     # A drill that gets worse is the answer, whatever the run without a fault has found.
     if has_change and not tripped(report.statuses(), [HARM]):
         return msgspec.structs.replace(outcome, message=f"{outcome.message} {wording.heading(report)}")

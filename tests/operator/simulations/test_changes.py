@@ -363,6 +363,14 @@ def test_an_undo_gives_the_saving_of_its_change_beside_the_predicted_one(run):
 
 
 @pytest.mark.slow
+def test_the_drills_of_an_undo_are_not_taken_for_those_of_its_change(run):
+    outcome = run(example(change={"patches": SMALLER_REQUEST, "failOn": []}, run={"drills": ["node"]}))
+    paid, _, drills = outcome.message.partition(" In the drills, the change is the rollback. ")
+    assert "the change saves" in paid
+    assert "drill" in drills
+
+
+@pytest.mark.slow
 def test_a_saving_that_is_too_small_to_be_called_one_is_zero_in_the_status(run, monkeypatch):
     monkeypatch.setattr("stowplan_autoscaling.experiment.wording.payback.LEAST_SAVING", 0.99)
     outcome = run(example(change={"patches": SMALLER_REQUEST, "wholeCluster": True, "failOn": []}))
