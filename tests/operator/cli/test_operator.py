@@ -54,7 +54,7 @@ def test_help_says_what_is_needed_and_shows_examples() -> None:
     [
         (("--namespace", "Bad_NS"), 'Invalid value for --namespace: "Bad_NS" is not a valid namespace name'),
         (("--bind", "8080"), 'Invalid value for --bind: "8080" is not HOST:PORT'),
-        (("--runtime", "pods"), "Invalid value for '--runtime': 'pods' is not one of 'child', 'deployment'."),
+        (("--runtime", "pods"), "Invalid value for '--runtime': 'pods' is not one of 'child', 'deployment', 'none'."),
         (("--runtime", "deployment"), "Invalid value for --worker-image: is needed with --runtime deployment"),
         (
             ("--worker-scheduler-name", "Main!"),
