@@ -58,7 +58,8 @@ def restarting_containers(pod: Object) -> list[Object]:
     found = []
     for container in container_statuses(pod):
         restarts = container.get("restartCount")
-        if isinstance(restarts, int) and restarts >= _MANY_RESTARTS:
+        has_completed = dig(container, "state", "terminated", "exitCode") == 0
+        if isinstance(restarts, int) and restarts >= _MANY_RESTARTS and not has_completed:
             last_run = at(container, "lastState", "terminated")
             began, ended = seconds_of(last_run.get("startedAt")), seconds_of(last_run.get("finishedAt"))
             if began and ended and ended - began < _SHORT_RUN_SECONDS:

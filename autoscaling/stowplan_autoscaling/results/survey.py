@@ -128,6 +128,8 @@ class StartedCluster(ReportPart, frozen=True, kw_only=True):
     """Only an answer without a replay has these, since a replay shows the outages themselves."""
     unsettled: tuple[str, ...] = ()
     """The workloads and autoscalers that are not at rest, so that a run may find why."""
+    young_waits: tuple[Finding, ...] = ()
+    """Pods that have not been Pending for long enough to be a symptom. A run's finding takes their real figures."""
     readings: dict[str, HpaReading] = {}
     is_estimate: bool = False
     """Whether the price of any node is an estimate."""

@@ -135,3 +135,39 @@ def test_a_deleted_node_is_a_finding_once_its_pods_have_had_their_time(deleted, 
     found = symptoms(old, budget, *workload(READY, node_name="old", terminationGracePeriodSeconds=grace))
     assert [symptom.cause for symptom in found] == causes
     assert all("Node old" in symptom.objects for symptom in found)
+
+
+def test_a_deleted_node_has_the_grace_period_of_its_pool():
+    old = node("old", {"karpenter.sh/nodepool": "jobs"})
+    old["metadata"]["deletionTimestamp"] = at("09:00")
+    spec = {"template": {"spec": {"terminationGracePeriod": "48h"}}}
+    assert symptoms(old, dumped("NodePool", "jobs", "karpenter.sh/v1", "", spec=spec)) == []
+
+
+def test_a_dead_node_is_the_fault_although_its_deletion_has_begun():
+    old = node("old")
+    old["metadata"]["deletionTimestamp"] = at("11:56")
+    old["status"]["conditions"] = [condition("Ready", "Unknown")]
+    unready = {"phase": "Running", "conditions": [condition("Ready", "False")]}
+    assert [found.objects for found in symptoms(old, *workload(unready, node_name="old"))] == [("Node old",)]
+
+
+def test_an_init_container_that_has_completed_is_no_finding():
+    last_run = {"exitCode": 1, "startedAt": at("11:20"), "finishedAt": at("11:21")}
+    states = {"state": {"terminated": {"exitCode": 0}}, "lastState": {"terminated": last_run}}
+    *owners, pod = workload(READY | {"initContainerStatuses": [{"name": "wait", "restartCount": 7, **states}]})
+    assert symptoms(*owners, pod, event(pod, "BackOff", "again", "11:21", firstTimestamp=at("11:05"))) == []
+
+
+def test_the_consolidation_after_a_peak_is_no_finding():
+    hpa, evicted = autoscaler(), evictions(6, reason="Evicted", source="karpenter")
+    assert [found.cause for found in symptoms(*workload(READY), hpa, *evicted)] == ["evictions"]
+    hpa["spec"]["maxReplicas"] = 30
+    assert symptoms(*workload(READY), hpa, *evicted) == []
+
+
+def test_a_deployment_that_has_long_had_no_pods_is_down():
+    deployment, replica_set, _ = workload(READY)
+    deployment["status"] = {"conditions": [condition("Available", "False", "MinimumReplicasUnavailable")]}
+    (found,) = symptoms(deployment, replica_set)
+    assert found.title == "Deployment shop/api has had no ready pod for 4 h"

@@ -48,6 +48,14 @@ def test_a_failed_scale_up_is_not_blamed_on_a_label_of_its_empty_group(tmp_path)
     assert '"quota exceeded"' in text
 
 
+def test_pods_that_have_waited_only_minutes_have_their_real_wait(tmp_path):
+    *owners, pod = workload(pending("no node matches"), node_name="", nodeSelector={"disk": "ssd"})
+    pod["metadata"]["creationTimestamp"] = "2026-03-02T11:55:00Z"
+    text = asked(tmp_path, [node(), *owners, pod])
+    assert text.startswith("Deployment shop/api is down, because")
+    assert "has had no ready pod for 5 min" in text
+
+
 @pytest.mark.parametrize(("is_registering", "nodes"), [("True", 2), ("False", 1)])
 def test_a_node_claim_is_no_node_while_the_registrations_of_its_pool_fail(tmp_path, is_registering, nodes):
     pool, its_class = node_pool(name="general"), node_class()

@@ -11,6 +11,7 @@ import msgspec
 
 from stowplan_autoscaling.cosim.run import Run
 from stowplan_autoscaling.kernel import MINUTE, SECOND
+from stowplan_autoscaling.loading.providers.unknown_nodes import unknown_node_gaps
 from stowplan_autoscaling.results import NullSink
 from stowplan_autoscaling.results.levels import rounded
 from stowplan_autoscaling.results.survey import SurveyedNode
@@ -41,7 +42,9 @@ def started_cluster(snapshot: LoadedSimulation, taken: int) -> Assembly:
     # No autoscaler removes a node while the cluster settles.
     controllers = snapshot.spec.controllers.model_copy(update={"client_burst": _ANY_BURST})
     spec = snapshot.spec.model_copy(update={"start": taken + MINUTE, "settle": MINUTE, "controllers": controllers})
-    settling = replace(snapshot, simulation=snapshot.simulation.model_copy(update={"spec": spec}))
+    # The loader looks for these only in a Simulation with a recording.
+    gaps = (*snapshot.gaps, *unknown_node_gaps(snapshot.objects, has_pools=bool(snapshot.pools)))
+    settling = replace(snapshot, gaps=gaps, simulation=snapshot.simulation.model_copy(update={"spec": spec}))
     assembly = Run(settling, None, None, NullSink()).assembly
     assembly.start()
     return assembly

@@ -4,10 +4,12 @@ from __future__ import annotations
 
 from collections import defaultdict
 from collections.abc import Iterator, Sequence
+from contextlib import suppress
 
 from msgspec.structs import replace
 
 from stowplan_autoscaling.inputs.keys import Key
+from stowplan_autoscaling.kernel import SECOND
 from stowplan_autoscaling.loading.dump_fields import Object, key_of
 from stowplan_autoscaling.loading.owners import dig
 from stowplan_autoscaling.results.findings import finding
@@ -15,6 +17,8 @@ from stowplan_autoscaling.results.findings.symptom_code import SYMPTOM
 from stowplan_autoscaling.results.findings.templates import named
 from stowplan_autoscaling.results.report import Finding, FindingCost
 from stowplan_autoscaling.results.supply_findings import STUCK
+from stowplan_autoscaling.spec.values import parse_duration
+from stowplan_autoscaling.supply.pools import KARPENTER_POOL_LABEL
 
 from .dump import Dump
 from .holders import covers
@@ -27,7 +31,8 @@ def deleted_node_findings(dump: Dump) -> Iterator[Finding]:
         if node["kind"] != "Node" or dump.now is None:
             continue
         pods = _pods_on(key_of(node).name, dump)
-        if dump.has_lasted(node["metadata"]["deletionTimestamp"], STUCK + _longest_grace(pods)):
+        timer = max(_longest_grace(pods), _grace_of_node(node, dump))
+        if dump.has_lasted(node["metadata"]["deletionTimestamp"], STUCK + timer):
             stuck[_closed_budget(pods, dump)].append(node)
     for holder, nodes in stuck.items():
         names = sorted(f"Node {key_of(node).name}" for node in nodes)
@@ -55,6 +60,19 @@ def _pods_on(node: str, dump: Dump) -> list[tuple[Key, Object]]:
 def _longest_grace(pods: Sequence[tuple[Key, Object]]) -> int:
     periods = (dig(pod, "spec", "terminationGracePeriodSeconds") for _, pod in pods)
     return max((seconds for seconds in periods if isinstance(seconds, int)), default=0)
+
+
+def _grace_of_node(node: Object, dump: Dump) -> float:
+    """Return the terminationGracePeriod of a node's NodeClaim, or else of its NodePool, or 0 if neither has one."""
+    name, pool = key_of(node).name, dig(node, "metadata", "labels", KARPENTER_POOL_LABEL)
+    claims = (value for value in (*dump.deleted, *dump.of("NodeClaim")) if value["kind"] == "NodeClaim")
+    specs = [claim.get("spec") for claim in claims if dig(claim, "status", "nodeName") == name]
+    specs += [dig(value, "spec", "template", "spec") for value in dump.of("NodePool") if key_of(value).name == pool]
+    for spec in specs:
+        if isinstance(period := dig(spec, "terminationGracePeriod"), str):
+            with suppress(ValueError):
+                return parse_duration(period) / SECOND
+    return 0.0
 
 
 def _closed_budget(pods: Sequence[tuple[Key, Object]], dump: Dump) -> tuple[str, str] | None:

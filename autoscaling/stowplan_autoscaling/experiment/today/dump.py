@@ -7,7 +7,14 @@ from collections.abc import Callable, Iterable, Sequence
 from itertools import product
 
 from stowplan_autoscaling.inputs.keys import Key
-from stowplan_autoscaling.loading.dump_fields import Object, controller_key, key_of, seconds_of, target_key
+from stowplan_autoscaling.loading.dump_fields import (
+    Object,
+    condition_of,
+    controller_key,
+    key_of,
+    seconds_of,
+    target_key,
+)
 from stowplan_autoscaling.loading.owners import at, dig, entries
 from stowplan_autoscaling.results.quotes import ClusterMessage
 from stowplan_autoscaling.results.supply_findings import STUCK
@@ -27,9 +34,11 @@ class Dump:
         top_owner: Callable[[Key], Key],
     ) -> None:
         self.now, self.top_owner = now, top_owner
-        self.objects = [value for value in objects if not dig(value, "metadata", "deletionTimestamp")]
+        self.objects = [
+            value for value in objects if not dig(value, "metadata", "deletionTimestamp") or _is_lost(value)
+        ]
         self.deleted = [value for value in objects if dig(value, "metadata", "deletionTimestamp")]
-        """The objects that are being deleted. They are not among `objects`."""
+        """The objects that are being deleted. They are not among `objects`, except for nodes that are not ready."""
         self._by_kind: dict[str, list[Object]] = defaultdict(list)
         for value in self.objects:
             self._by_kind[value["kind"]].append(value)
@@ -84,3 +93,7 @@ class Dump:
             return {}
         lasted = choose([self.now - begin for begin in begins])
         return {"lasted": lasted} if lasted > 0 else {}
+
+
+def _is_lost(value: Object) -> bool:
+    return value["kind"] == "Node" and str(condition_of(value, "Ready").get("status", "True")) != "True"

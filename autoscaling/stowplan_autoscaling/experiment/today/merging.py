@@ -1,10 +1,11 @@
-"""Keep one finding for each object and fault. This is the only place where findings about today are merged."""
+"""Keep one finding for each object and fault."""
 
 from __future__ import annotations
 
 from collections.abc import Sequence
+from typing import TypeVar
 
-from msgspec.structs import asdict, replace
+from msgspec.structs import replace
 
 from stowplan_autoscaling.experiment.comparison import Finding
 from stowplan_autoscaling.results import report
@@ -12,6 +13,8 @@ from stowplan_autoscaling.results.findings import is_broken, merged, sentence
 from stowplan_autoscaling.results.findings.causes import faults
 from stowplan_autoscaling.results.findings.causes.traits import Trait
 from stowplan_autoscaling.results.findings.wording import all_codes, has_trait
+
+_Found = TypeVar("_Found", bound=report.Finding)
 
 
 def fault_of(found: report.Finding) -> faults.Fault:
@@ -34,11 +37,15 @@ def one_for_each_fault(read: Sequence[Finding], simulated: Sequence[Finding]) ->
     concluded = {subject for found in read if has_trait(found, Trait.CONCLUSIVE) for subject in _subjects(found)}
     simulated = [found for found in simulated if concluded.isdisjoint(_subjects(found))]
     caused = {subject for found in simulated for subject in _subjects(found)}
+    return [*(found for found in read if caused.isdisjoint(_subjects(found))), *with_real_figures(simulated, read)]
+
+
+def with_real_figures(simulated: Sequence[_Found], read: Sequence[report.Finding]) -> list[_Found]:
+    """Return the findings of a run, each with the figures that were read from the cluster about the same fault."""
     shown = {subject: found for found in read for subject in _subjects(found)}
-    with_facts = [
+    return [
         _with_facts(found, [shown[subject] for subject in _subjects(found) if subject in shown]) for found in simulated
     ]
-    return [*(found for found in read if caused.isdisjoint(_subjects(found))), *with_facts]
 
 
 def one_for_each_object(findings: Sequence[Finding]) -> list[Finding]:
@@ -71,13 +78,13 @@ def is_urgent(found: Finding) -> bool:
     return is_broken(found) and not has_trait(found, Trait.COMMON)
 
 
-def _subjects(found: Finding) -> list[tuple[str, str]]:
+def _subjects(found: report.Finding) -> list[tuple[str, str]]:
     """Return each object of a finding with the name of its fault."""
     name = fault_of(found).name or found.code
     return [(subject, name) for subject in found.objects]
 
 
-def _with_facts(found: Finding, symptoms: Sequence[report.Finding]) -> Finding:
+def _with_facts(found: _Found, symptoms: Sequence[report.Finding]) -> _Found:
     """Return a run's finding with the real cluster's duration and count of pods, and with the workload that is down."""
     evidence = dict(found.evidence)
     for symptom in symptoms:
@@ -94,7 +101,7 @@ def _with_facts(found: Finding, symptoms: Sequence[report.Finding]) -> Finding:
     return found if evidence == found.evidence else restated(found, evidence)
 
 
-def restated(found: Finding, evidence: dict[str, int | float | str]) -> Finding:
+def restated(found: _Found, evidence: dict[str, int | float | str]) -> _Found:
     """Return a finding with other evidence, and with the sentences that follow from it."""
     stated = merged([replace(found, evidence=evidence)])
-    return replace(found, **asdict(stated) | {"text": sentence(stated)})
+    return replace(stated, text=sentence(stated)) if isinstance(stated, Finding) else stated

@@ -42,14 +42,14 @@ def repeated_event_findings(dump: Dump, explained: Collection[str]) -> Iterator[
         key = key_of(workload)
         if str(key) in explained:
             continue
-        found = _evictions(workload, dump) or _restarts(workload, dump)
+        found = _evictions(workload, scalers[key], dump) or _restarts(workload, dump)
         for scaler in scalers[key]:
             found = found or _scaler_warnings(scaler, dump)
         if found is not None:
             yield found
 
 
-def _evictions(workload: Object, dump: Dump) -> Finding | None:
+def _evictions(workload: Object, scalers: Sequence[Object], dump: Dump) -> Finding | None:
     """Return a finding if more pods than twice the replicas were evicted or preempted."""
     key, pods = key_of(workload), dump.live_pods(key_of(workload))
     sums = [message for message in dump.messages_of(workload) if message.topic is Topic.EVICTIONS]
@@ -60,9 +60,11 @@ def _evictions(workload: Object, dump: Dump) -> Finding | None:
     if not isinstance(replicas, int):
         replicas = len(pods)
     lost = sum(message.quote.count for message in sums)
-    if all(message.quote.source == "karpenter" for message in sums) and (key.kind == "DaemonSet" or lost <= _NODE_ROLL):
-        # A DaemonSet loses a pod with every node that goes.
-        return None
+    if all(message.quote.source == "karpenter" for message in sums):
+        # A DaemonSet loses a pod with every node that goes, and the nodes of a peak are consolidated after it.
+        maxima = [most for scaler in scalers if isinstance(most := dig(scaler, "spec", "maxReplicas"), int)]
+        if key.kind == "DaemonSet" or lost <= max(_NODE_ROLL, 2 * max(maxima, default=0)):
+            return None
     if not replicas or lost <= 2 * replicas or _span(sums) < _LEAST_SPAN:
         return None
     ready = sum(condition_of(pod, "Ready").get("status") == "True" for pod in pods)

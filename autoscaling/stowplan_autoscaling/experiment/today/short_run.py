@@ -19,7 +19,7 @@ from stowplan_autoscaling.results.report import Finding
 from stowplan_autoscaling.results.survey import HpaReading, StartedCluster, read_started, read_symptoms
 
 from .findings import NODE_KEPT
-from .merging import fault_of
+from .merging import fault_of, with_real_figures
 from .recorded_hpas import recorded_hpa_findings
 
 if TYPE_CHECKING:
@@ -68,8 +68,8 @@ class Suspects:
         healthy = self._healthy()
         kept = []
         for found in findings:
-            # Within minutes, it is chance which pods lose their node. Such findings are left to the replay.
-            if found.code == NODE_KEPT or has_trait(found, Trait.CHURN):
+            # Within minutes, it is chance which pods are moved or replaced. Such findings are left to the replay.
+            if found.code == NODE_KEPT or has_trait(found, Trait.CHURN | Trait.PLANNED):
                 continue
             is_preempted = found.code == "pods-preempted" or found.evidence.get("reason") == "preempted"
             ends_pods = is_preempted or found.cost.outage_seconds > 0 or has_trait(found, Trait.LACKS_MEMORY)
@@ -77,7 +77,7 @@ class Suspects:
                 continue
             if self._is_about_suspect(found):
                 kept.append(found)
-        return kept
+        return with_real_figures(kept, self.started.young_waits)
 
     def _is_about_suspect(self, found: Finding) -> bool:
         names = [name for name in (*found.objects, *found.involved) if Key.parse(name).namespace]

@@ -14,7 +14,7 @@ from stowplan_autoscaling.results.report import Finding, FindingCost
 from stowplan_autoscaling.results.survey import StartedCluster, SurveyedNode
 
 from .dump import Dump
-from .unsettled import hpa_readings, lacking_pods, unsettled_scalers
+from .unsettled import hpa_readings, lacking_pods, pending_findings, unsettled_scalers
 
 if TYPE_CHECKING:
     from stowplan_autoscaling.cosim.assembly import Assembly
@@ -32,10 +32,12 @@ def read_cluster(
     nodes, findings = survey(cluster, node_map, prices)
     lacking = lacking_pods(dump)
     down = {str(symptom.evidence.get("down")) for symptom in symptoms}
+    broken = {name for symptom in symptoms for name in symptom.objects}
     return nodes, StartedCluster(
         findings=tuple(findings),
         spare_replicas=tuple(map(Fixes(loaded).added_to, spare_replica_findings(loaded, lacking | down))),
         unsettled=tuple(sorted(lacking.union(unsettled_scalers(dump)))),
+        young_waits=tuple(found for found in pending_findings(dump) if found.objects[0] not in broken),
         readings=hpa_readings(dump),
         is_estimate=is_estimate,
     )

@@ -203,6 +203,8 @@ class _Statuses:
                 evidence: dict[str, float | str] = {"detail": symptom.detail, **self._dump.lasted([symptom.since])}
                 if symptom.by:
                     evidence["by"] = symptom.by
+                if symptom.cause == "no-pods":
+                    evidence["down"] = str(key)
                 yield finding(SYMPTOM, map(str, keys), FindingCost(), cause=symptom.cause, **evidence)
         for symptom, names in shared.items():
             yield finding(SYMPTOM, names, cause=symptom.cause, detail=symptom.detail)
@@ -225,6 +227,11 @@ class _Statuses:
                 return _Symptom(bad.cause, f"{state}: {reason}" if reason else state, since)
         if FAILED_CREATE in self._dump.reasons_of(value) and self._lacks_pods(value):
             return _Symptom("refused")
+        if kind == "Deployment" and spec.get("replicas") and not self._dump.live_pods(key_of(value)):
+            available = condition_of(value, "Available")
+            since = available.get("lastTransitionTime")
+            if available.get("status") == "False" and self._dump.has_lasted(since):
+                return _Symptom("no-pods", since=since)
         return _Symptom("cordoned") if kind == "Node" and self._is_left_cordoned(value) else None
 
     def _lacks_pods(self, workload: Object) -> bool:
@@ -241,6 +248,8 @@ class _Statuses:
 
     def _is_left_cordoned(self, node: Object) -> bool:
         """Return whether a node has been cordoned for long, and not by an autoscaler that is removing it."""
+        if dig(node, "metadata", "deletionTimestamp"):
+            return False
         taints = {str(taint.get("key")): taint for taint in entries(at(node, "spec"), "taints")}
         if not dig(node, "spec", "unschedulable") or "ToBeDeletedByClusterAutoscaler" in taints:
             return False

@@ -9,6 +9,9 @@ from stowplan_autoscaling.inputs.keys import LONG_RUNNING
 from stowplan_autoscaling.keda.objects import PAUSE, PAUSE_REPLICAS, PAUSE_SCALE_OUT
 from stowplan_autoscaling.loading.dump_fields import Object, condition_of, key_of, target_key
 from stowplan_autoscaling.loading.owners import at, dig, entries
+from stowplan_autoscaling.results.findings import finding
+from stowplan_autoscaling.results.findings.symptom_code import SYMPTOM
+from stowplan_autoscaling.results.report import Finding, FindingCost
 from stowplan_autoscaling.results.survey import HpaReading
 
 from .dump import Dump
@@ -32,6 +35,20 @@ def lacking_pods(dump: Dump) -> set[str]:
         if is_on_top and isinstance(wanted, int) and len(dump.live_pods(key_of(workload))) < wanted:
             lacking.add(key_of(workload))
     return {str(key.simulated) for key in lacking}
+
+
+def pending_findings(dump: Dump) -> Iterator[Finding]:
+    """Yield the count and the wait of each workload's pods without a node, however short that wait is."""
+    for key in sorted(dump.pods):
+        live = dump.live_pods(key)
+        waiting = [pod for pod in live if not dig(pod, "spec", "nodeName")]
+        if not waiting:
+            continue
+        created = [dig(pod, "metadata", "creationTimestamp") for pod in waiting]
+        evidence: dict[str, float | str] = {"pods": len(waiting), **dump.lasted(created)}
+        if len(waiting) == len(live) and key.kind in LONG_RUNNING:
+            evidence["down"] = str(key)
+        yield finding(SYMPTOM, [str(key)], FindingCost(), cause="pending", **evidence)
 
 
 def unsettled_scalers(dump: Dump) -> Iterator[str]:

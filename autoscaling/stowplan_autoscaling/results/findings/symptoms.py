@@ -100,6 +100,7 @@ CODES: Final = {
                 fault=faults.CONTAINERS,
                 traits=Trait.SENDS_TO_EVENTS,
             ),
+            "no-pods": Cause(title="{object} has no pods", fault=faults.NOT_CREATED),
             "refused": Cause(
                 "it has fewer pods than it wants, and Events with the reason FailedCreate",
                 title="the API server refuses the pods of {object}",
