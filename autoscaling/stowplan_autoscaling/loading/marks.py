@@ -20,12 +20,13 @@ INJECTOR_DOMAINS: Final = frozenset(injector.domain for injector in INJECTORS)
 _NOBODYS_DOMAINS: Final = ("kubernetes.io", "k8s.io", "x-k8s.io")
 """Many webhooks are named after these, and every workload has labels in them."""
 
-_IDENTITY: Final = re.compile(r"\b(iam|identity|role|arn|sts|token|account|project)\b")
+_ADDS_NO_CONTAINER: Final = re.compile(r"\b(iam|identity|readiness gate)\b")
+"""A webhook that selects by a label with these words adds only a token or a condition."""
 _HARMLESS: Final = re.compile(
     # A release, and the tool that applies it.
     r"\b(version|revision|checksum|hash|sha|commit|chart|configsync|configmanagement|managed ?by"
     # Names and credentials.
-    r"|id|auth|secrets?|tls|certs?"
+    r"|id|iam|identity|role|arn|sts|token|account|project|auth|secrets?|tls|certs?"
     # Logs, metrics and traces.
     r"|logs?|logging|metrics|prometheus|stats|tracing|profiling"
     # Where a proxy sends traffic, and when it starts and stops.
@@ -45,7 +46,7 @@ def is_harmless(key: str) -> bool:
     words, name = _words(key), _words(key.rpartition("/")[2])
     if key in SWITCH_KEYS or (_CAPACITY.search(name) and "readiness gate" not in name):
         return False
-    return bool(_HARMLESS.search(words) or _IDENTITY.search(words))
+    return _HARMLESS.search(words) is not None
 
 
 def is_in_domains(key: str, domains: Iterable[str]) -> bool:
@@ -79,8 +80,7 @@ class MutatingWebhooks:
 
     def selecting_anew(self, key: str, old: Mapping[str, str], new: Mapping[str, str], *, of_namespace: bool) -> str:
         """Return the name of a webhook that selects only one version of an object because of a label, or ""."""
-        if not self._webhooks or (is_harmless(key) and _IDENTITY.search(_words(key))) or "readiness-gate" in key:
-            # The webhooks of these add a token or a condition.
+        if not self._webhooks or (is_harmless(key) and _ADDS_NO_CONTAINER.search(_words(key))):
             return ""
         from stowplan_scheduler.selectors import LabelQuery
 

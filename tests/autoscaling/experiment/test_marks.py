@@ -35,6 +35,7 @@ def with_webhooks():
         webhook("pods.example.org", namespaceSelector={"matchLabels": {"tier": "gold"}}, objectSelector=not_skipped),
         webhook("config.agent.local", objectSelector={"matchLabels": {"admission.vendor.io/enabled": "true"}}),
         webhook("mutation.identity.io", objectSelector={"matchLabels": {"azure.workload.identity/use": "true"}}),
+        webhook("proxy.agent.local", objectSelector={"matchLabels": {"role": "edge"}}),
         webhook("services.example.net", "services"),
         webhook("pods.kubernetes.io"),
     ]
@@ -54,6 +55,8 @@ def with_webhooks():
         ("Namespace", "metadata labels elbv2.k8s.aws/pod-readiness-gate-inject", "enabled", False),
         ("Deployment", f"{POD} labels agent", "skip", True),
         ("Deployment", f"{POD} labels agent", "other", False),
+        ("Deployment", f"{POD} labels role", "edge", True),
+        ("Deployment", f"{POD} labels role", "cache", False),
         ("Deployment", f"{POD} labels azure.workload.identity/use", "true", False),
         ("Deployment", f"{POD} labels app.kubernetes.io/part-of", "shop", False),
         ("Deployment", f"{POD} annotations agent.example.org/profile", "large", True),
