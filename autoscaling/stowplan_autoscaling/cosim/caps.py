@@ -56,9 +56,11 @@ def beyond_caps(
 
 
 def can_add(simulation: LoadedSimulation, requests: Mapping[str, int]) -> bool:
-    """Return whether the caps let some pool launch nodes for these requests, and one node more."""
+    """Return whether the caps let some working pool launch nodes for these requests, and one node more."""
     sizes = {node.name: _size(node) for node in simulation.of("Node")}
     for pool in simulation.pools:
+        if pool.name in simulation.failing_pools:
+            continue
         machine, _ = next(iter(pool.given.values()), None) or pool.cheapest()
         size = Counter({_NODES: NANOS} | {name: parse_quantity(amount) for name, amount in machine.capacity.items()})
         count = 1 + max((ceil(amount / size[name]) for name, amount in requests.items() if size[name]), default=0)

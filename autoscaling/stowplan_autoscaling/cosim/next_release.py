@@ -190,7 +190,7 @@ class ReleaseRehearsal(NullSink):
 
 
 def _without_load(simulation: LoadedSimulation, replicas: Mapping[str, int]) -> LoadedSimulation:
-    """Return the simulation without demand, faults, recorded events, pod autoscalers and new Jobs."""
+    """Return the simulation without demand, faults, its history, pod autoscalers and new Jobs."""
     objects = []
     for manifest in simulation.objects:
         if manifest.described in replicas:
@@ -213,4 +213,5 @@ def _without_load(simulation: LoadedSimulation, replicas: Mapping[str, int]) -> 
         objects=tuple(objects),
         loads={},
         timeline=Timeline(),
+        recording=None,
     )

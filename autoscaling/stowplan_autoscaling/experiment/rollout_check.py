@@ -269,16 +269,15 @@ def _surges(workload: Manifest) -> bool:
 
 
 def _gets_a_new_node(workload: Manifest, loaded: LoadedSimulation) -> bool:
-    """Return whether a pool without a cap would take any further pod, so that no rollout can lack room."""
+    """Return whether a working pool without a cap would take any further pod, so that no rollout can lack room."""
     pod = pod_of({}, template_of(workload)["spec"])
     affinity, supply = pod.spec.affinity or Affinity(), loaded.spec.supply
     rules = (rule for rule in (affinity.pod_affinity, affinity.pod_anti_affinity) if rule is not None)
     depends_on_pods = any(rule.required_during_scheduling_ignored_during_execution for rule in rules)
     if workload.kind != "Deployment" or depends_on_pods or any(claim_keys(pod)) or supply.karpenter is None:
         return False
-    uncapped = (
-        pool for pool in loaded.pools if pool.spec.max is None and pool.replicas is None and not pool.spec.limits
-    )
+    working = (pool for pool in loaded.pools if pool.name not in loaded.failing_pools)
+    uncapped = (pool for pool in working if pool.spec.max is None and pool.replicas is None and not pool.spec.limits)
     return any(not problem_of(pod, pool) for pool in uncapped)
 
 

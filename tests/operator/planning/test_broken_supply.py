@@ -1,15 +1,21 @@
 """A pool or an autoscaler that is broken today is broken in every run. Each rule has a harmless twin."""
 
 import json
+from dataclasses import replace
 from datetime import datetime, timedelta
 
+import numpy as np
 import pytest
 
+from stowplan_autoscaling.cosim.caps import can_add
+from stowplan_autoscaling.experiment.rollout_check import Releases, rollout_findings
 from stowplan_autoscaling.fitting.symptoms import symptoms_of
 from stowplan_autoscaling.loading.pools.autoscaler_health import AutoscalerHealth, health_of
+from stowplan_autoscaling.loading.pools.failing_pools import held_pools
+from stowplan_autoscaling.loading.recording import NODES, Recorded
 from stowplan_operator.snapshot.redaction import redact
 from support.drill_clusters import Cluster
-from support.eks_dump import SINCE, workload
+from support.eks_dump import SINCE, stored, workload
 from support.evidence import blocking, loaded, manifest_of
 from support.priced_clusters import candidates, grouped, plan
 
@@ -144,6 +150,34 @@ def test_a_dead_autoscaler_removes_no_node_and_blocks_no_pod_that_fits(tmp_path)
     assert [side["metrics"]["nodes.mean"]["median"] for side in candidates(tmp_path)] == [3, 3]
 
 
+@pytest.mark.parametrize("recorded_nodes", [(2, 2), (1, 2)], ids=["steady", "grown"])
+@pytest.mark.parametrize("ready", ["False", "True"])
+def test_a_rollout_gets_no_node_of_a_broken_pool_whatever_the_history_shows(tmp_path, ready, recorded_nodes):
+    cluster = with_pool(status=ready)
+    strategy = {"spec strategy": {"type": "RollingUpdate", "rollingUpdate": {"maxSurge": 1, "maxUnavailable": 0}}}
+    sides = loaded(tmp_path, cluster, manifest_of(cluster, "Deployment", "web", strategy)).loaded.values()
+    history = Recorded(seconds=np.array([0.0, 600.0]), columns={NODES: np.array(recorded_nodes, dtype=float)})
+    before, after = (Releases(replace(side, recording=history), {}) for side in sides)
+    gaps = rollout_findings(before, after, ["Deployment shop/web"]).gaps
+    reason = "the next rollout of Deployment shop/web needs another node, and NodePool default is not ready"
+    assert [gap.reason for gap in gaps] == ([reason] if ready == "False" else [])
+    # Only the replay needs the nodes that the history gained.
+    assert bool(held_pools(after.loaded)) == (ready == "False" and recorded_nodes == (2, 2))
+
+
+@pytest.mark.parametrize("ready", ["False", "True"])
+def test_a_broken_pool_has_no_room_to_grow(tmp_path, ready):
+    assert can_add(loaded(tmp_path, with_pool(status=ready)).first, {}) == (ready == "True")
+
+
+@pytest.mark.parametrize(
+    ("cluster", "failing"), [(with_karpenter(crashed=2), {"default", "next"}), (with_pool(status="False"), {"default"})]
+)
+def test_a_new_pool_launches_nothing_only_if_karpenter_is_down(tmp_path, cluster, failing):
+    added = manifest_of(cluster, "NodePool", "default", {"metadata name": "next"})
+    assert loaded(tmp_path, cluster, added).loaded["proposed"].failing_pools == failing
+
+
 def test_a_pool_that_the_change_edits_stays_broken(tmp_path):
     cluster = with_pool(status="False")
     edited = manifest_of(cluster, "NodePool", "default", {"spec weight": 5})
@@ -175,3 +209,17 @@ def test_a_startup_taint_that_another_pool_loses_is_removed(tmp_path):
     cluster.of("NodePool")[0]["spec"]["template"]["spec"]["startupTaints"] = [{"key": "warming", "effect": "NoExecute"}]
     second = manifest_of(cluster, "NodePool", "default", {"metadata name": "second"})
     assert "startup taint" not in blocking(loaded(tmp_path, cluster, second))
+
+
+@pytest.mark.parametrize(("key", "is_removed"), [("example.com/no-network", True), ("example.com/warming", False)])
+def test_cilium_removes_the_startup_taint_that_its_settings_name(tmp_path, key, is_removed):
+    cluster = with_pool()
+    cluster.daemons("cilium")
+    spec = cluster.of("DaemonSet")[0]["spec"]["template"]["spec"]
+    spec["containers"][0]["name"], spec["tolerations"] = "cilium-agent", [{"operator": "Exists"}]
+    metadata = stored("Pod", "cilium-config", {}, namespace="kube-system")["metadata"]
+    settings = {"set-cilium-node-taints": "true", "agent-not-ready-taint-key": "example.com/no-network"}
+    cluster.add({"apiVersion": "v1", "kind": "ConfigMap", "metadata": metadata, "data": settings})
+    edits = {"spec template spec startupTaints": [{"key": key, "effect": "NoExecute"}]}
+    gaps = blocking(loaded(tmp_path, cluster, manifest_of(cluster, "NodePool", "default", edits)))
+    assert (f"startup taint {key}" not in gaps) == is_removed

@@ -37,9 +37,6 @@ def faults_among(manifests: Manifests, objects: Sequence[Manifest], pools: Seque
     now = snapshot_seconds([found.value for found in (*objects, *manifests.unknown) if found.kind in _DATED])
     dumped = [*objects, *map(manifests.pool_objects.before, manifests.pool_objects.all)]
     names = {pool.name for pool in pools}
-    if manifests.pool_objects.has_karpenter:
-        # A NodePool that a migration adds may have the name of the node group that it replaces.
-        names &= {found.name for found in dumped if found.kind == "NodePool" and found.dumped}
     faults = supply_faults(dumped, manifests.settings, now)
     return tuple(fault._replace(pools=fault.pools & names) for fault in faults if fault.pools & names)
 

@@ -15,6 +15,7 @@ if TYPE_CHECKING:
     from stowplan_autoscaling.loading.load import LoadedSimulation
     from stowplan_autoscaling.loading.manifests import Manifest
     from stowplan_autoscaling.spec.recording import Gap
+    from stowplan_autoscaling.supply.pools import Pool
     from stowplan_scheduler.objects import Taint
 
 _OF_KUBERNETES: Final = re.compile(
@@ -50,7 +51,7 @@ def startup_taint_gaps(before: LoadedSimulation, after: LoadedSimulation) -> Ite
         for taint in pool.startup_taints:
             if (pool.name, taint.key) in earlier or taint.key in removed or taint.effect == "PreferNoSchedule":
                 continue
-            if not (_OF_KUBERNETES.fullmatch(taint.key) or _has_agent(taint, daemons)):
+            if not (_OF_KUBERNETES.fullmatch(taint.key) or _has_agent(taint, pool, daemons)):
                 reason = f"nothing in this cluster is known to remove the startup taint {taint.key} of pool {pool.name}"
                 yield new_gap("startup-taint", reason)
 
@@ -59,10 +60,14 @@ def _has_taint(node: Manifest, key: str) -> bool:
     return any(taint.get("key") == key for taint in entries(at(node.value, "spec"), "taints"))
 
 
-def _has_agent(taint: Taint, daemons: Sequence[Manifest]) -> bool:
+def _has_agent(taint: Taint, pool: Pool, daemons: Sequence[Manifest]) -> bool:
     """Return whether the agent that removes a taint runs here, and may start on a node that has the taint."""
-    for template in map(template_of, daemons) if taint.key in _AGENTS else ():
-        is_agent = any(_AGENTS[taint.key] in image for image in image_names(template))
+    # Cilium's settings may give its taint another key.
+    agent = "cilium" if taint in pool.agent_taints.values() else _AGENTS.get(taint.key)
+    if agent is None:
+        return False
+    for template in map(template_of, daemons):
+        is_agent = any(agent in image for image in image_names(template))
         if is_agent and is_tolerated(taint, pod_of({}, at(template, "spec")).spec.tolerations):
             return True
     return False

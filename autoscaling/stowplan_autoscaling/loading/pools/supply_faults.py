@@ -71,7 +71,8 @@ class _Supply:
     def __init__(self, dumped: Sequence[Manifest], settings: ClusterSettings, now: float | None) -> None:
         self._dumped, self._settings, self._now = dumped, settings, now
         self._pools = [found for found in dumped if found.kind == POOL and found.dumped]
-        self._karpenter_pools = [pool for pool in self._pools if group_of(pool) == KARPENTER]
+        self._karpenter_pools = [found for found in dumped if found.kind == POOL and group_of(found) == KARPENTER]
+        """These include the pools that a change adds, since a Karpenter that is down launches no node of them."""
         self._karpenters: list[Manifest] = []
         self._autoscalers: list[Manifest] = []
         for found in dumped:
