@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Iterator, Mapping
-from typing import TYPE_CHECKING
+from typing import TYPE_CHECKING, Final
 
 from msgspec.structs import replace
 
@@ -21,6 +21,8 @@ if TYPE_CHECKING:
     from .measuring import Measures
     from .plan import Plan
 
+_MONTHLY: Final = "costPerMonth"
+
 
 class ProfileCredit:
     """The `effects` of the candidates' profiles, and the `credited_runs`, whose costs are the change's own doing."""
@@ -34,10 +36,14 @@ class ProfileCredit:
         today = {cell.seed: run for cell, run in found.items() if cell.candidate == plan.baseline}
         for name, rehearsal in self._rehearsals.items():
             cells = [cell for cell in found if cell.candidate == name and cell.seed in today]
-            self.effects[name] = rehearsal.beside_replay([(found[cell], today[cell.seed]) for cell in cells])
+            seeds = [(found[cell], today[cell.seed]) for cell in cells]
+            self.effects[name] = rehearsal.beside_replay(seeds)
+            saves = sum(new.values.get(_MONTHLY, 0.0) - old.values.get(_MONTHLY, 0.0) for new, old in seeds) < 0
             for cell in cells:
                 seconds = plan.first.spec.duration / 1e9
-                self.credited_runs[cell] = rehearsal.credited(found[cell], today[cell.seed], seconds)
+                self.credited_runs[cell] = rehearsal.credited(
+                    found[cell], today[cell.seed], seconds, replay_saves=saves
+                )
 
     def with_harms(self, review: Review) -> Review:
         """Return the review with the harm that only the releases show."""

@@ -121,14 +121,15 @@ class Rehearser:
         Raises RunFailedError, OSError, and what the executor raises.
         """
         _, replay = seeds[0]
-        rehearsal = Rehearsal(change=change, obstacle=self._obstacle(change, replay))
+        moves_jobs = any(_mean_pods(replay, change.others).values())
+        rehearsal = Rehearsal(change=change, obstacle=self._obstacle(change, replay), moves_jobs=moves_jobs)
         if not rehearsal.obstacle:
             runs = self._releases(change, len(seeds) if self.extent == "any size" else 0)
             if runs is None:
                 return None
-            rehearsal = replace(rehearsal, before=runs[::2], after=runs[1::2])
-        does_more = not change.is_whole_change or any(_mean_pods(replay, change.others).values())
-        if not change.restarted or not does_more or rehearsal.effect.sets_cost:
+            rehearsal = replace(rehearsal, before=runs[0], after=runs[1])
+        has_rest = not change.is_whole_change or (moves_jobs and not rehearsal.effect.is_clear)
+        if not (change.restarted and has_rest):
             return rehearsal
         pairs = [replace(change, before=old.loaded, after=new.loaded).with_equal_restarts() for old, new in seeds]
         name = change.after.candidate
@@ -145,8 +146,10 @@ class Rehearser:
             return "too-many-pods"
         return ""
 
-    def _releases(self, change: SchedulingChange, wanted_seeds: int) -> list[ReleaseRun] | None:
-        """Return the runs seed by seed, the one without the profile first, or None if they were stopped."""
+    def _releases(
+        self, change: SchedulingChange, wanted_seeds: int
+    ) -> tuple[list[ReleaseRun], list[ReleaseRun]] | None:
+        """Return the runs without the profile and those with it, by seed, or None if they were stopped."""
         root, name = str(Path(self.root, _FOLDER)), change.after.candidate
         sides = dict(zip((f"{name}.old-profile", f"{name}.new-profile"), change.sides(), strict=True))
         loaded: dict[Cell, LoadedSimulation] = {}
@@ -162,8 +165,8 @@ class Rehearser:
             for cell in missing:
                 shutil.rmtree(folder_of(cell, root), ignore_errors=True)
             self._run(missing, loaded, root)
-        runs = [run for run in map(stored, loaded) if run is not None]
-        return runs if len(runs) == len(loaded) else None
+        old, new = ([run for cell in loaded if cell.candidate == side and (run := stored(cell))] for side in sides)
+        return (old, new) if len(old) + len(new) == len(loaded) else None
 
     def _run(self, cells: Sequence[Cell], loaded: Mapping[Cell, LoadedSimulation], root: str) -> None:
         if self.stop():

@@ -35,5 +35,7 @@ def credit_of(before: Run, after: Run, trials: Trials, stop: Callable[[], bool])
         return Credit(0.0, harm.message)
     if rehearsal.effect.obstacle:
         return Credit(0.0, "its saving is not known, because the rollouts could not be rehearsed")
-    credited = rehearsal.credited(after.measures, before.measures, after.loaded.spec.duration / 1e9)
+    credited = rehearsal.credited(
+        after.measures, before.measures, after.loaded.spec.duration / 1e9, replay_saves=replayed > 0
+    )
     return Credit(before.measures.values["cost"] - credited.values["cost"])

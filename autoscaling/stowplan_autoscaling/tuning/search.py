@@ -362,7 +362,7 @@ class Search:
         elif credit.saving > CLUSTER_GAIN * best.searched.cost:
             return credit.saving
         else:
-            self.dropped[described(change)] = credit.objection or "any rollout would free the same nodes"
+            self.dropped[described(change)] = credit.objection or "it shows no clear saving after rollouts"
         return None
 
     def _race(

@@ -12,6 +12,7 @@ from stowplan_autoscaling.experiment.comparison import CandidateReport, Comparis
 from stowplan_autoscaling.experiment.judging.later_cost import cost_rulings
 from stowplan_autoscaling.experiment.judging.outcomes import COSTS
 from stowplan_autoscaling.experiment.wording import money, share_of
+from stowplan_autoscaling.experiment.wording.profiles import ONCE_REPLACED
 from stowplan_autoscaling.results.review import RebuiltComparison
 
 HARM: Final = "harm"
@@ -124,7 +125,7 @@ def _profile_objections(
         return
     today = next(side.metrics["costPerMonth"].median for side in report.candidates if side.is_baseline)
     rises = (
-        (effect.rise, effect.share, "once rollouts have replaced the pods"),
+        (effect.rise, effect.share, ONCE_REPLACED),
         (effect.replayed_rise, effect.replayed_rise / today if today else None, "in the replay"),
     )
     for rise, share, when in rises:

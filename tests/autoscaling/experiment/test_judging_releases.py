@@ -42,6 +42,8 @@ def test_a_stalled_rollout_is_harm_only_if_the_profile_always_causes_it(old, new
     found = rehearsal([run(10, 10, stalled=old)] * 4, [run(8, 8, stalled=name) for name in new])
     assert (found.effect.obstacle, found.effect.rise) == ("stalled", 0)
     assert [harm.workload for harm in found.harms()] == ([WEB] if is_harm else [])
+    is_occasional = not old and not is_harm
+    assert [ruling.workload for ruling in found.side_effects()] == ([WEB] if is_occasional else [])
 
 
 @pytest.mark.parametrize(("today", "harmed"), [(0, [WEB]), (2, [])])

@@ -20,7 +20,7 @@ def test_a_placebo_is_dropped_although_its_replay_saves(tmp_path, monkeypatch):
     monkeypatch.setattr(cluster, "_PACKING", {})
     search = search_for_a_profile(tmp_path, sparse())
     assert not search.confirmed.advice.cluster
-    assert list(search.dropped.values()) == ["any rollout would free the same nodes"]
+    assert list(search.dropped.values()) == ["it shows no clear saving after rollouts"]
 
 
 def test_packing_is_advised_where_the_releases_show_its_saving(tmp_path):

@@ -72,7 +72,9 @@ def test_a_mixed_change_gets_no_credit_for_a_restart_either(tmp_path, requests):
         pod = workload["spec"]["template"]["spec"]
         pod["schedulerName"] = "pack"
         pod["containers"][0]["resources"]["requests"] |= requests
-    _, report = ask(tmp_path, cluster, [*manifests("named", PLACEBO), budget, *resized])
+    text, report = ask(tmp_path, cluster, [*manifests("named", PLACEBO), budget, *resized])
+    assert "would go from" not in text
+    assert "That is not counted" in text
     effect = report.candidates[1].after_releases
     assert not effect.is_whole_change
     assert effect.replayed_rise <= -NODE

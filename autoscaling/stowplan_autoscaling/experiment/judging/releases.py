@@ -39,6 +39,8 @@ class Rehearsal:
 
     change: SchedulingChange
     obstacle: Obstacle = ""
+    moves_jobs: bool = False
+    """Whether the replay has pods under the profile that no release replaces, as those of Jobs."""
     before: Sequence[ReleaseRun] = ()
     after: Sequence[ReleaseRun] = ()
     restarted_baselines: Mapping[int, Measures] = field(default_factory=dict)
@@ -81,10 +83,14 @@ class Rehearsal:
             return self.effect
         return replace(self.effect, replayed_rise=rounded(median(sample.steps)))
 
-    def credited(self, run: Measures, baseline: Measures, seconds: float) -> Measures:
-        """Return a candidate's replay of so many seconds, with the costs that are the change's own doing."""
+    def credited(self, run: Measures, baseline: Measures, seconds: float, *, replay_saves: bool) -> Measures:
+        """Return a candidate's replay of so many seconds, with the costs that are the change's own doing.
+
+        `replay_saves` says that the candidate's replays cost less than the baseline's, over all seeds.
+        """
         effect, values = self.effect, dict(run.values)
-        if not effect.sets_cost and not effect.restarts_one_side:
+        is_unconfirmed = replay_saves and effect.is_whole_change and not self.moves_jobs
+        if not (effect.sets_cost or effect.restarts_one_side or is_unconfirmed):
             return run
         hours, nodes = seconds / 3600, 0.0
         if effect.is_clear and effect.before and effect.after:
@@ -121,8 +127,16 @@ class Rehearsal:
                     )
 
     def side_effects(self) -> Iterator[Ruling]:
-        """Yield a price for the redundancy that the profile takes away, and for a cost that no other ruling states."""
+        """Yield a price for occasional stalls, for lost redundancy, and for a cost that no other ruling states."""
         effect, candidate = self.effect, self.change.after.candidate
+        stalls = [run.stalled for run in self.after if run.stalled]
+        if 0 < len(stalls) < len(self.after) and not any(run.stalled for run in self.before):
+            title = f"a rollout of {stalls[0]} may not finish"
+            why = (f"One stalled in {len(stalls)} of {len(self.after)} runs with the profile, and in none without it.",)
+            text = f"may stall a rollout of {stalls[0]}"
+            yield Ruling(
+                candidate=candidate, kind="price", text=text, title=title, why=why, workload=stalls[0], check=RELEASES
+            )
         if effect.obstacle:
             return
         on_one_node = self._gathered(lambda reading: reading.on_one_node)

@@ -12,7 +12,7 @@ from stowplan_autoscaling.experiment.comparison import ComparisonReport
 
 from . import counted, parts, seconds
 from .effect import rebuilt_sentences, rollout_lines, saving_source
-from .profiles import deciding_releases, has_own_nodes, profile_lines
+from .profiles import has_own_nodes, profile_lines
 from .side_effects import side_effects
 from .sizes import size_doubts
 from .small_changes import is_priced_by_requests, scope_sentence
@@ -36,7 +36,7 @@ def effect_blocks(report: ComparisonReport, subjects: Sequence[Subject], verdict
 
     def passing(subject: Subject) -> list[str]:
         lines = [effect.text for effect in side_effects(subject) if not effect.lasts]
-        if _is_evaluated(subject) and not deciding_releases(subject.candidate, cost_of(report, subject.candidate)):
+        if _is_evaluated(subject) and has_own_nodes(subject.candidate):
             lines.append(transition_line(report, subject.candidate))
         return lines
 

@@ -7,7 +7,7 @@ from typing import Final
 from msgspec.structs import replace
 
 from stowplan_autoscaling.experiment.comparison import CandidateReport, ComparisonReport, Difference
-from stowplan_autoscaling.results.releases import AfterReleases
+from stowplan_autoscaling.results.releases import AfterReleases, ReleasedState
 
 from . import counted, money, share_of
 
@@ -39,7 +39,11 @@ def has_own_nodes(candidate: CandidateReport) -> bool:
 
 
 def with_credited_cost(report: ComparisonReport, candidate: CandidateReport) -> CandidateReport:
-    """Return a candidate whose monthly cost is the baseline's plus their difference, for a table of both."""
+    """Return a candidate with the cost that a table of all candidates shows, in which the differences must add up."""
+    if state := _after_releases(report, candidate):
+        figures = {_MONTHLY: state.monthly_cost, "nodes.mean": state.nodes, "nodes.settled": state.nodes}
+        bands = {name: replace(band, median=figures.get(name, band.median)) for name, band in candidate.metrics.items()}
+        return replace(candidate, metrics=bands)
     if has_own_nodes(candidate):
         return candidate
     baseline = next(side for side in report.candidates if side.is_baseline)
@@ -48,6 +52,15 @@ def with_credited_cost(report: ComparisonReport, candidate: CandidateReport) -> 
             band = replace(candidate.metrics[_MONTHLY], median=baseline.metrics[_MONTHLY].median + cost.median)
             return replace(candidate, metrics=candidate.metrics | {_MONTHLY: band})
     return candidate
+
+
+def _after_releases(report: ComparisonReport, candidate: CandidateReport) -> ReleasedState | None:
+    """Return a candidate's cluster after the releases, if those set the cost of every change."""
+    effects = [side.after_releases for side in report.candidates if not side.is_baseline]
+    deciding = [effect for effect in effects if effect is not None and effect.sets_cost]
+    if len(deciding) < len(effects) or len({effect.before for effect in deciding}) != 1:
+        return None
+    return candidate.after_releases.after if candidate.after_releases else deciding[0].before
 
 
 def no_saving_sentences(effect: AfterReleases) -> str:
@@ -64,14 +77,18 @@ def profile_lines(candidate: CandidateReport, cost: Difference | None, currency:
         return []
     if deciding_releases(candidate, cost):
         return [] if cost.outcome == "no difference" else [_freed(effect)]
-    lines = [_own_share(effect, currency), _freed(effect)]
-    if effect.restarts_one_side and (unclaimed := min(cost.median, 0.0) - effect.replayed_rise) >= 1:
-        amount = money(unclaimed, currency)
-        lines.append(f"Restarting the workloads saves {amount} a month in the replay. That is not counted.")
-    return lines
+    if effect.restarts_one_side and min(cost.median, 0.0) - effect.replayed_rise >= 1:
+        return [_own_share(effect, currency), "Any restart of the workloads would free nodes. That is not counted."]
+    return [_own_share(effect, currency), _freed(effect)]
 
 
 def _own_share(effect: AfterReleases, currency: str) -> str:
+    if effect.is_whole_change:
+        # The headline has the figure of the replay, which shows the Jobs.
+        found = (
+            f"is not known, because {why_unknown(effect)}" if effect.obstacle else "is not clear, even after rollouts"
+        )
+        return f"A saving for Deployments and StatefulSets {found}."
     if effect.obstacle:
         return _unknown(effect)
     if not effect.is_clear:

@@ -81,6 +81,9 @@ def _real_figures(subject: Subject, releases: AfterReleases | None) -> dict[str,
         monthly, nodes = hourly.get("cost", 0.0) * HOURS_PER_MONTH, hourly.get("nodeHours", 0.0)
     elif subject.baseline.transition is not None:
         monthly = subject.baseline.transition.hourly_before * HOURS_PER_MONTH
+    elif releases and simulated:
+        # Without a transition, the replay has kept today's nodes.
+        monthly, nodes = simulated.median, mean_nodes(subject.baseline)
     if simulated is None or not monthly:
         return {}
     without = releases.before.monthly_cost if releases and releases.before else simulated.median

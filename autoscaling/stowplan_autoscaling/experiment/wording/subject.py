@@ -15,6 +15,7 @@ from stowplan_autoscaling.results.findings.symptom_code import SYMPTOM
 from stowplan_autoscaling.spec.measures import NOTABLE_WAIT
 
 from . import amount, counted
+from .profiles import has_own_nodes
 
 _POD_AUTOSCALERS: Final = ("HorizontalPodAutoscaler", "ScaledObject")
 _OF_JOBS: Final = ("podsWaited", "meanWait", "longestWait", "podsKilled", "podsRetried")
@@ -74,9 +75,11 @@ class Subject:
         """Return a sentence on the outcome that the changed settings govern, or "" if none but `without` moves."""
         if self.changes_autoscalers:
             return self._replicas()
+        # Nodes and evictions say nothing of a profile if they come from a restart.
+        governs_nodes = self.is_cluster_wide and has_own_nodes(self.candidate)
         for metric, title in _OF_CLUSTER.items():
             # The line about the cost has the nodes of a change of workloads.
-            if (self.is_cluster_wide or metric in _OF_JOBS) and metric != without and self.has_moved(metric):
+            if (governs_nodes or metric in _OF_JOBS) and metric != without and self.has_moved(metric):
                 before, after = (amount(self._value(side, metric), "") for side in (self.baseline, self.candidate))
                 if before != after:
                     return f"{title} would go from {before} to {after}."
