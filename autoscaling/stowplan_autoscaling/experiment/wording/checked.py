@@ -18,7 +18,7 @@ from .sizes import size_doubts
 from .small_changes import is_priced_by_requests, scope_sentence
 from .subject import Subject
 from .transitions import present_cost, remaining_nodes, transition_line
-from .verdict import FEW_SEEDS, Verdict, cost_doubt, cost_of
+from .verdict import FEW_SEEDS, Verdict, cost_doubt, cost_of, is_open
 
 _BY_REQUESTS: Final = "The change is priced by its requests, and not by whole nodes."
 _SETTLES: Final = "The simulated autoscaler changes today's nodes even without this change."
@@ -28,7 +28,7 @@ _WIDE_RANGE: Final = 0.2
 
 
 def effect_blocks(report: ComparisonReport, subjects: Sequence[Subject], verdict: Verdict) -> list[Listing]:
-    """Return the side effects that last, those that end, and other effects. Beside harm, they are folded."""
+    """Return the side effects that last, those that end, and other effects. Unless a change passes, they are folded."""
 
     def lasting(subject: Subject) -> list[str]:
         own = (effect for effect in side_effects(subject) if effect.lasts)
@@ -40,7 +40,7 @@ def effect_blocks(report: ComparisonReport, subjects: Sequence[Subject], verdict
             lines.append(transition_line(report, subject.candidate))
         return lines
 
-    is_folded = all_do_harm(subjects)
+    is_folded = _none_passes(subjects)
     return [
         Listing("Side effects", _lines(subjects, lasting), most=2, is_folded=is_folded),
         Listing("Other effects", _lines(subjects, _other_effects), most=_MOST, is_folded=is_folded),
@@ -64,8 +64,9 @@ def doubt_blocks(report: ComparisonReport, subjects: Sequence[Subject]) -> list[
         shown = [*doubts, "" if parts.is_close(report.backtest) else backtest, *warnings, *premises[:_MOST], scope]
         if premises[_MOST:]:
             shown.append(f"The details list {counted(len(premises) - _MOST, 'more assumption')}.")
-    if report.seeds and report.coverage and (elsewhere := [gap for gap in report.coverage.gaps if not gap.candidates]):
-        shown.append(f"The details list {counted(len(elsewhere), 'gap')} elsewhere in the cluster.")
+    has_other_gaps = report.coverage is not None and any(not gap.candidates for gap in report.coverage.gaps)
+    if report.seeds and has_other_gaps and not _none_passes(subjects):
+        shown.append("Some other parts of the cluster were not simulated. The details name them.")
     basis = [_runs(report), backtest, *doubts, *_lines(subjects, _basis), *premises, scope]
     rest = [line for line in dict.fromkeys(basis) if line and line not in shown]
     return [Listing("Not certain", list(filter(None, shown))), Listing("What this rests on", rest, is_folded=True)]
@@ -74,6 +75,10 @@ def doubt_blocks(report: ComparisonReport, subjects: Sequence[Subject]) -> list[
 def all_do_harm(subjects: Sequence[Subject]) -> bool:
     """Return whether every candidate does harm, so that its lesser effects cannot change the decision."""
     return all(subject.report.rulings_of(subject.candidate.name, "harm") for subject in subjects)
+
+
+def _none_passes(subjects: Sequence[Subject]) -> bool:
+    return all(is_open(subject.report, subject.candidate.name) for subject in subjects)
 
 
 def _lines(subjects: Sequence[Subject], of: Callable[[Subject], Iterable[str]]) -> list[str]:

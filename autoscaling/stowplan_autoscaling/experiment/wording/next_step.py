@@ -42,9 +42,12 @@ def _step(report: ComparisonReport, verdict: Verdict, asked: Asked, corrected: s
     best = [subject for subject in subjects if len(subjects) == 1 or subject.candidate.name == verdict.chosen]
     outcomes = {outcome_of(subject) for subject in best or subjects}
     if Outcome.HARM in outcomes and (best or is_load):
-        if corrected is not None:
+        if corrected:
             start = "plan it" if is_load else "do not apply it as it is. Plan it"
             return f"{start} again with the edit of the first finding", corrected
+        if corrected is not None and not is_load:
+            what = some_of(asked.files, 2) if asked.files else "it"
+            return f"do not apply it as it is. Change {what} as the first finding says, and plan again", ""
         return ("lift the first limit" if is_load else "do not apply it. Correct the change") + ", and plan again", ""
     if Outcome.NOT_EVALUATED in outcomes:
         return _to_evaluate(report, asked)

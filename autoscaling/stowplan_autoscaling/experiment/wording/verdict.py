@@ -43,6 +43,14 @@ class Outcome(Enum):
         self.word, self.badge = word, badge
 
 
+_IN_GENERAL: Final = {
+    Outcome.CAUTION: "the change has a side effect that lasts",
+    Outcome.HARM: "a workload would get less than it needs",
+    Outcome.NOT_EVALUATED: "the effect of this change on capacity is not known",
+}
+"""These stand in for a clause that is too long for a headline. The blocks below it then have that clause."""
+
+
 class Verdict(NamedTuple):
     """What an answer decides. The first of its `sentences` does so alone.
 
@@ -152,22 +160,13 @@ def _safety(subject: Subject) -> Verdict:
         )
     if outcome is Outcome.HARM:
         clause, rest = _worst_harm(subject)
-        stand_in = "a workload would get less than it needs"
-    elif outcome is Outcome.NOT_EVALUATED:
-        clause, rest = _missing(subject), []
-        stand_in = "the effect of this change on capacity is not known"
-        if not clause:
-            clause, rest = stand_in, list(_stored(report))
-    else:
+    elif outcome is Outcome.CAUTION:
         clause, rest = _catches(subject)[0], [_effect(subject) if _has_run(report) else ""]
-        stand_in = "the change has a side effect that lasts"
-    # The amount of a change that passes belongs on the first two lines too.
-    amount = rest if outcome is Outcome.CAUTION and subject.has_moved(parts.MONTHLY) else []
-    if subject.candidate.after_releases is not None:
-        # Its amount says when it comes, and would leave no room for the catch.
-        amount = []
-    if not _fits(f"{outcome.word}: {clause}.", *amount) and clause != parts.far_off(report.backtest):
-        clause = stand_in
+    else:
+        clause = _missing(subject)
+        rest = [] if clause else list(_stored(report))
+    if not clause or not _fits(f"{outcome.word}: {clause}."):
+        clause = _IN_GENERAL[outcome]
     if (doubt := parts.far_off(report.backtest)) != clause:
         rest.append(sentence(doubt))
     return Verdict([f"{outcome.word}: {clause}.", *rest], outcome.badge, [clause])
