@@ -73,6 +73,10 @@ def test_every_dashboard_query_returns_data(cluster, prometheus):
     cluster.kubectl("apply", "--filename", "-", stdin=json.dumps(undo))
     cluster.wait("packer", Ready="True")
     cluster.until(lambda: query(prometheus, "stowplan_drill_status"), "the drills have run")
+    # The operator runs one Simulation at a time, so each gets its own wait.
+    harmless = 'stowplan_simulation_outcome{simulation="cheaper",outcome="NoHarm"} == 1'
+    cluster.until(lambda: query(prometheus, harmless), "the change is answered")
+    cluster.until(lambda: query(prometheus, 'stowplan_simulation_findings{simulation="paid"}'), "the undo is answered")
     create_all(cluster.plane, [pod("huge", "child-scheduler", cpu="1000")])
     empty = list(dashboard_queries())
     rounds = iter(range(1000))
