@@ -299,7 +299,7 @@ def test_a_rare_disaster_is_not_called_the_same() -> None:
 
 def test_one_seed_does_not_rule_out_a_difference() -> None:
     numbers = {"today": {"waiting.p95": [30.0]}, "other": {"waiting.p95": [30.0]}}
-    assert judged(numbers, WAIT)[0].summary == "One run cannot show a difference. Add --seeds 4."
+    assert judged(numbers, WAIT)[0].summary == "No difference shown: one run is too few to tell. Set --seeds to 4."
 
 
 def test_of_many_differences_the_first_are_told_and_the_others_named(monkeypatch: pytest.MonkeyPatch) -> None:

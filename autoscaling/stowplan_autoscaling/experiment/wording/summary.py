@@ -239,7 +239,7 @@ def _no_difference(others: Sequence[Judgement], evidence: Evidence) -> list[str]
         metrics = [family_of(name) if family_of(name) in evidence.metrics else name for name in metrics]
     unsure = dict.fromkeys(evidence.metrics[name].title for name in metrics)
     if unsure and all(each.seeds == 1 for each in evidence.differences.values()):
-        return ["One run cannot show a difference.", "Add --seeds 4."]
+        return ["No difference shown: one run is too few to tell.", "Set --seeds to 4."]
     if unsure:
         return [f"No difference shown: the seeds do not rule one out in {some_of(list(unsure))}.", "Run more of them."]
     noise = [each for other in others for each in evidence.decision(other.name).rulings if each.kind == "noise"]
