@@ -129,7 +129,7 @@ def _changed_requests(report: TuningReport) -> Iterator[str]:
         if new and not old:
             yield f"adds {resource} requests"
         elif abs(new - old) > _NOTICEABLE * old:
-            yield f"{'raises' if new > old else 'lowers'} {resource} requests by {share_of(new / old - 1)}"
+            yield f"{'raises' if new > old else 'lowers'} total {resource} requests by {share_of(new / old - 1)}"
 
 
 def _cost_basis(cost: Cost) -> str:

@@ -55,7 +55,8 @@ def test_without_a_price_the_headline_follows_the_total_requests(tmp_path):
     before, after = report.totals
     assert after.cpu < before.cpu
     assert after.memory > 2 * before.memory
-    pattern = r"This advice lowers CPU requests by \d+%, raises memory requests by \d+%, and repairs one workload\."
+    totals = r"lowers total CPU requests by \d+%, raises total memory requests by \d+%"
+    pattern = rf"This advice {totals}, and repairs one workload\."
     assert re.fullmatch(pattern, report.headline)
 
 
