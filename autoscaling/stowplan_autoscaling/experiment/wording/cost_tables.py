@@ -76,14 +76,16 @@ def money_table(report: ComparisonReport) -> Table:
     amounts = {"Requested by pods": bill.requested}
     if bill.used is not None and bill.idle is not None:
         amounts = {"Used by pods": bill.used, "Requested, but idle": bill.idle}
+    places = 0 if bill.total >= 10 else 2
     if not report.only:
-        amounts["Not requested by any pod"] = bill.not_requested
+        # The last row takes the rounding of the others, so that the rows add up to the total.
+        rest = round(bill.total, places) - sum(round(amount, places) for amount in amounts.values())
+        amounts["Not requested by any pod"] = max(rest, 0.0)
     columns = [
         Column("Where the money goes", "name", longest=30),
         Column(f"{report.currency} a month", "figure"),
         Column("", "figure"),
     ]
-    places = 0 if bill.total >= 10 else 2
     rows = [
         [Cell(part), Cell(f"{amount:z,.{places}f}"), Cell(f"{amount / bill.total:z.0%}")]
         for part, amount in amounts.items()
