@@ -27,9 +27,10 @@ from stowplan_autoscaling.experiment.judging.fault_rules import SEVERITY
 from stowplan_autoscaling.experiment.wording.harm_cards import gap_card
 from stowplan_autoscaling.spec.option_terms import WRITTEN_NAME
 
-from . import wording
 from .cards import harm_cards, small_findings
-from .result import DRAIN, DrillReport, DrillResult
+from .headline import headline
+from .result import DrillReport, DrillResult
+from .wording import short_target
 
 _TONES: Final[Mapping[str, Tone]] = {
     "passed": "good",
@@ -60,7 +61,7 @@ def answer_of(report: DrillReport, asked: Asked | None = None) -> Answer:
     gaps = {gap.text: gap_card(gap) for drill in report.drills for gap in drill.gaps}
     cards, further = harm_cards(report)
     blocks: list[Block] = [
-        Paragraph(wording.heading(report), "headline", badge=Cell(worst, _TONES.get(worst, ""))),
+        Paragraph(headline(report), "headline", badge=Cell(worst, _TONES.get(worst, ""))),
         *_tables(report),
         FindingList(cards, most=_CARDS),
         FindingList(list(gaps.values()), title="Not evaluated", most=_CARDS),
@@ -80,7 +81,7 @@ def _next_step(report: DrillReport, asked: Asked) -> Paragraph:
     text, words = "", []
     if not report.baseline:
         if folders:
-            text = "Next: drill all confirmed fixes together, before you apply them."
+            text = "Next: check that the fixes work together, and then apply their patches."
             words = ["stowplan", "drill", *asked.kinds, *asked.plan_options, *asked.options, "--patch", folders[0]]
     elif "harm" in report.statuses():
         text = f"Next: do not apply it without the fixes in {folders[0]}." if folders else "Next: do not apply it."
@@ -127,7 +128,7 @@ def _table(title: str, report: DrillReport) -> Table:
     kind = drills[0].kind
     if kind in _OF_TARGETS and all(drill.kind == kind and drill.target for drill in drills):
         columns[0] = Column(kind.capitalize(), "name")
-        rows = [[Cell(_target(drill)), _status(drill)] for drill in drills]
+        rows = [[Cell(short_target(drill)), _status(drill)] for drill in drills]
     waiting = "Pods that wait for a new node" if _is_narrow(rows) else "Need a node"
     figures = {
         Column("Downtime", "figure"): [_downtime(drill) for drill in drills],
@@ -170,15 +171,9 @@ def rows_of(report: DrillReport) -> list[tuple[Cell, Cell]]:
     has_several = len({drill.candidate for drill in report.drills}) > 1
     rows = []
     for drill in report.drills:
-        name = f"{drill.kind} {_target(drill)}".strip()
+        name = f"{drill.kind} {short_target(drill)}".strip()
         rows.append((Cell(f"{drill.candidate}: {name}" if has_several else name), _status(drill)))
     return rows
-
-
-def _target(drill: DrillResult) -> str:
-    # The nodes of a cluster share their domain, as in ip-10-0-1-7.eu-west-1.compute.internal.
-    host = drill.target.partition(".")[0]
-    return host if drill.kind in {"node", DRAIN} and not host.isdigit() else drill.target
 
 
 def _status(drill: DrillResult) -> Cell:

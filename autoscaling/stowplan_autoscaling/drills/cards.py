@@ -67,7 +67,8 @@ def small_findings(report: DrillReport) -> list[str]:
 
 
 def _the_drills(names: Sequence[str]) -> str:
-    return f"the {'drill' if len(names) == 1 else 'drills'} {some_of(names, 2)}"
+    quoted = [f'"{name}"' for name in names]
+    return f"the {'drill' if len(names) == 1 else 'drills'} {some_of(quoted, 2)}"
 
 
 def _headroom(drill: DrillResult) -> str:
@@ -115,7 +116,7 @@ def _action(drill: DrillResult, fix: Fix, found: Finding) -> LabelledLine:
         text += f" That is for {named(fix.objects)}."
     if fix.confirmed:
         others = " and its other fixes" if len(drill.fixes) > 1 else ""
-        return LabelledLine("Fix", f"{text} The drill {drill.title} passes with that{others}.")
+        return LabelledLine("Fix", f'{text} The drill "{drill.title}" passes with that{others}.')
     if fix.has_failed:
         return LabelledLine("Tried", f"{text} That did not help. {sentence(fix.why_not)}")
     if fix.change:

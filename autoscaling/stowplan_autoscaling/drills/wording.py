@@ -4,18 +4,24 @@ from __future__ import annotations
 
 from collections.abc import Iterator, Mapping, Sequence
 
-from stowplan_autoscaling.answers.clauses import sentence
 from stowplan_autoscaling.experiment.wording import counted, money, seconds
 from stowplan_autoscaling.inputs.needs import Need
 from stowplan_autoscaling.results.notes import Note, note
 from stowplan_autoscaling.results.report import Recovery
 from stowplan_autoscaling.spec.errors import some_of
 
-from .result import DrillReport, DrillResult
+from .result import DRAIN, DrillResult
 
 
-def _short(names: Sequence[str], most: int = 2) -> str:
+def short_names(names: Sequence[str], most: int = 2) -> str:
+    """Return some of these objects, without the kind of a Deployment."""
     return some_of([name.removeprefix("Deployment ") for name in names], most)
+
+
+def short_target(drill: DrillResult) -> str:
+    """Return the zone or the node of a drill. Nodes lose their shared domain, as of ip-10-0-1-7.ec2.internal."""
+    host = drill.target.partition(".")[0]
+    return host if drill.kind in {"node", DRAIN} and not host.isdigit() else drill.target
 
 
 def _gap(drill: DrillResult) -> list[str]:
@@ -34,7 +40,7 @@ def summary(drill: DrillResult, currency: str, separator: str = "; ") -> str:
     is_unharmed = not drill.harms and not parts
     if blockers := [each for each in drill.findings if each.code == "upgrade-blocked"]:
         names = [name for each in blockers for name in each.objects]
-        parts.append(f"never ends: blocked by {_short(names, 1)}" if names else "never ends: no replacement node")
+        parts.append(f"never ends: blocked by {short_names(names, 1)}" if names else "never ends: no replacement node")
     elif any(each.code == "upgrade-timed-out" for each in drill.findings):
         parts.append("EKS gives up, because a drain takes over 15 min")
     elif drill.duration_seconds is not None:
@@ -45,18 +51,20 @@ def summary(drill: DrillResult, currency: str, separator: str = "; ") -> str:
     if any(each.code == "upgrade-forced" for each in drill.findings):
         parts.append("GKE evicts by force after 1 h")
     if gone:
-        parts.append(f"{counted(sum(each.missing for each in drill.harms), 'replica')} of {_short(gone, 1)} not back")
+        parts.append(
+            f"{counted(sum(each.missing for each in drill.harms), 'replica')} of {short_names(gone, 1)} not back"
+        )
         parts[-1] += _needing(next(each for each in drill.harms if each.missing).need)
     if down:
         longest = "up to " * (len(down) > 1) + seconds(down[0].down_seconds)
-        parts.append(f"{_short([each.workload for each in down], 1)} down for {longest}{_needing(down[0].need)}")
+        parts.append(f"{short_names([each.workload for each in down], 1)} down for {longest}{_needing(down[0].need)}")
     if losing:
-        parts.append(f"{_short(losing, 1)} lost load")
+        parts.append(f"{short_names(losing, 1)} lost load")
     if is_unharmed and drill.recovery_seconds is not None:
         back = f"; recovers in {seconds(drill.recovery_seconds)}" * bool(drill.recovery_seconds)
         parts.append(f"no downtime{back}")
     if drill.weakened and is_unharmed:
-        parts.append(f"no downtime; less redundancy for {_short([each.workload for each in drill.weakened], 1)}")
+        parts.append(f"no downtime; less redundancy for {short_names([each.workload for each in drill.weakened], 1)}")
     if drill.killed_pods:
         parts.append(f"{counted(drill.killed_pods, 'running job')} killed")
     if drill.hourly_cost_before and drill.hourly_cost_after and drill.status != "failed":
@@ -71,9 +79,11 @@ def _needing(need: Need) -> str:
 def of_needs(needs: Mapping[str, Need], exposed: Sequence[str]) -> Iterator[Note]:
     """Yield the notes on what workloads need. `exposed` is as in `DrillResult`."""
     if exposed:
-        yield note("exposed", f"losing a node that was not drilled would take down {_short(exposed)}", is_decisive=True)
+        yield note(
+            "exposed", f"losing a node that was not drilled would take down {short_names(exposed)}", is_decisive=True
+        )
     if names := [name for name, each in needs.items() if each.unhealthy]:
-        text = f"pods of {_short(names)} are broken in the snapshot, and stay so unless their template changes"
+        text = f"pods of {short_names(names)} are broken in the snapshot, and stay so unless their template changes"
         yield note("broken-pods", text, is_decisive=True)
     if any(each.operator == "Longhorn" for each in needs.values()):
         text = "Longhorn is assumed to have a healthy replica of each volume on the nodes that are left"
@@ -92,7 +102,7 @@ def notes(short_before: Sequence[str], runs: Mapping[str, Sequence[Recovery]], f
     """Yield the assumptions of one candidate's drills. `runs` are those that were judged, by kind."""
     recoveries = [each for some in runs.values() for each in some]
     if short_before:
-        text = f"before any fault, these lack replicas, lose load or roll out: {_short(short_before)}"
+        text = f"before any fault, these lack replicas, lose load or roll out: {short_names(short_before)}"
         yield note("short-before", text, is_decisive=True)
     if "traffic" in runs and factor is None:
         text = "the result of the traffic drill is that of 10% more load"
@@ -103,49 +113,3 @@ def notes(short_before: Sequence[str], runs: Mapping[str, Sequence[Recovery]], f
     if misrouted := max((each.misrouted_seconds for each in recoveries), default=0.0):
         text = f"requests go to pods on a dead node for {seconds(misrouted)}"
         yield note("misrouted", text, "that is not counted as lost load")
-
-
-def heading(report: DrillReport) -> str:
-    """Return the verdict on all drills, in one or two sentences."""
-    verdict = _verdict(report)
-    if report.is_interrupted:
-        verdict = f"Interrupted, so drills are missing. {verdict}"
-    if not report.baseline:
-        return verdict
-    if worse := sum(drill.is_harm for drill in report.drills):
-        return f"Harm: the change makes {counted(worse, 'drill')} worse. {verdict}"
-    if report.is_interrupted or "not evaluated" in report.statuses():
-        return f"Not evaluated: whether the change makes a drill worse is not known. {verdict}"
-    if any(drill.gaps for drill in report.drills):
-        return f"Caution: the drills have gaps, with and without the change. {verdict}"
-    return f"No harm found, and no drill gets worse. {verdict}"
-
-
-def _verdict(report: DrillReport) -> str:
-    drills = [drill for drill in report.drills if drill.status != "not applicable"]
-    subject = some_of(report.only, 2) if report.only else "The cluster"
-    if not drills:
-        return "No drill applies to this cluster."
-
-    def share(status: str) -> str:
-        own = [drill for drill in drills if drill.status == status]
-        if len(own) == 1:
-            return f"the drill {own[0].title}"
-        return f"{len(own)} of {len(drills)} drills" if own else ""
-
-    if failed := share("failed"):
-        return f"{subject} fails {failed}."
-    if degraded := share("degraded"):
-        harmed = dict.fromkeys(name for drill in drills if drill.status == "degraded" for name in drill.workloads)
-        who = f"{_short(list(harmed), 1)} {'is' if len(harmed) == 1 else 'are'}" if harmed else "Workloads are"
-        return f"{who} disrupted for a time in {degraded}."
-    if unknown := share("not evaluated"):
-        # The headline of a change has a word of its own.
-        return sentence(f"{'' if report.baseline else 'not evaluated: '}the result of {unknown} is not known")
-    condition = ", if a new node comes" if any(drill.waiting_pods for drill in drills) else ""
-    kinds = {drill.kind for drill in drills}
-    if kinds == {"node"} and not report.is_interrupted:
-        nodes = "any one node" if not any(drill.exposed for drill in drills) else "each node that was drilled"
-        return f"{subject} survives the loss of {nodes}{condition}."
-    passed = share("passed") if len(drills) == 1 else f"all {len(drills)} drills"
-    return f"{subject} passes {passed}{condition}."

@@ -7,7 +7,8 @@ from typing import Any
 import msgspec
 
 from stowplan_autoscaling.answers.clauses import sentence
-from stowplan_autoscaling.drills import DrillReport, DrillResult, wording
+from stowplan_autoscaling.drills import DrillReport, DrillResult
+from stowplan_autoscaling.drills.headline import headline
 from stowplan_autoscaling.ecosystem.real_names import RealNames
 from stowplan_autoscaling.experiment.judging.fault_rules import SEVERITY
 from stowplan_autoscaling.one_line import one_line
@@ -26,13 +27,13 @@ def with_drills(outcome: Outcome, report: DrillReport | None, *, is_gate: bool, 
     drills = sorted(report.drills, key=lambda each: -SEVERITY[each.status])
     outcome = msgspec.structs.replace(outcome, drills=[_status_of(each) for each in drills[:MAX_DRILLS]])
     if "payback" in outcome.summary:
-        message = f"{outcome.message} In the drills, the change is the rollback. {wording.heading(report)}"
+        message = f"{outcome.message} In the drills, the change is the rollback. {headline(report)}"
         return msgspec.structs.replace(outcome, message=message)
     # A drill that gets worse is the answer, whatever the run without a fault has found.
     if has_change and not tripped(report.statuses(), [HARM]):
-        return msgspec.structs.replace(outcome, message=f"{outcome.message} {wording.heading(report)}")
+        return msgspec.structs.replace(outcome, message=f"{outcome.message} {headline(report)}")
     if not is_gate:
-        return msgspec.structs.replace(outcome, message=f"{wording.heading(report)} {outcome.message}")
+        return msgspec.structs.replace(outcome, message=f"{headline(report)} {outcome.message}")
     if outcome.verdict != PASSED or not tripped(report.statuses(), ("worse", NOT_EVALUATED)):
         return outcome
     reasons = [

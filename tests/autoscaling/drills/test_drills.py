@@ -5,8 +5,9 @@ from copy import deepcopy
 
 import pytest
 
-from stowplan_autoscaling.drills import Rehearsal, Settings, wording
+from stowplan_autoscaling.drills import Rehearsal, Settings
 from stowplan_autoscaling.drills.fixes import fixes_of, with_equal_risks
+from stowplan_autoscaling.drills.headline import headline
 from stowplan_autoscaling.drills.judging import judged
 from stowplan_autoscaling.drills.result import worsened
 from stowplan_autoscaling.drills.runs import Runs, Trial
@@ -367,7 +368,7 @@ def test_a_change_whose_pods_never_run_passes_no_drill(rehearse, name):
     report = rehearse(Cluster().deployment("web", 3), "zone", {"candidates": candidates})
     assert {(each.before.status, each.status) for each in report.drills} == {("passed", "not evaluated")}
     assert f"shop/{name}" in report.drills[0].summary
-    assert "is not known" in wording.heading(report)
+    assert "is not known" in headline(report)
 
 
 def test_load_that_a_frozen_autoscaler_would_serve_is_not_lost(rehearse):

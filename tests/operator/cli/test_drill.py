@@ -46,7 +46,7 @@ def test_a_change_that_makes_a_drill_worse_fails_the_gate(tmp_path):
     ]
     assert "| degraded (was passed) |" in invoke(*arguments, "-o", "markdown").stdout.replace("\\", "")
     screen = invoke(*arguments).stdout
-    assert screen.startswith("Harm: the change makes 1 drill worse.")
+    assert screen.startswith("Harm: shop/web would be down for ")
     assert "Next: do not apply it." in screen
 
 
@@ -87,7 +87,7 @@ def test_the_last_line_drills_the_confirmed_fixes(tmp_path):
 @pytest.mark.slow
 def test_an_edit_of_the_recorded_example_is_drilled_on_that():
     options = ("upgrade", "--example", "-j1", "--no-report", "--no-confirm", "--set")
-    assert "bookshop/checkout is disrupted" in invoke("drill", *options, "deploy/checkout:replicas=1").stdout
+    assert "Harm: bookshop/checkout would be down" in invoke("drill", *options, "deploy/checkout:replicas=1").stdout
     refusal = invoke("drill", *options, "deploy/checkout:replicas=many", code=2).stderr
     assert "In the cluster of `plan --example`" in refusal
 

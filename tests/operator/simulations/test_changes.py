@@ -210,7 +210,7 @@ def compare(spec, folder):
 def test_compare_runs_the_drills_of_a_change(tmp_path):
     done = compare(one_replica_with_drills(), tmp_path)
     assert done.exit_code == 3
-    assert "1 drill worse" in done.stdout.splitlines()[0]
+    assert done.stdout.startswith("Harm: shop/web would be down for ")
 
 
 def test_compare_refuses_a_change_of_the_live_cluster(tmp_path):
@@ -224,9 +224,8 @@ def test_drills_run_on_the_change(run):
     outcome = run(one_replica_with_drills())
     worst = outcome.drills[0]
     assert (worst["candidate"], worst["before"], worst["status"]) == ("proposed", "passed", "degraded")
-    assert outcome.message.startswith(
-        "Harm: the change makes 1 drill worse. shop/web is disrupted for a time in the drill"
-    )
+    assert outcome.message.startswith("Harm: shop/web would be down for ")
+    assert "The change makes 1 drill worse." in outcome.message
     assert (outcome.summary["outcome"], outcome.summary["failedOn"]) == ("Harm", ["harm"])
 
 

@@ -1,0 +1,116 @@
+"""Word the verdict on all drills: who would lack what, and in which fault."""
+
+from __future__ import annotations
+
+from collections.abc import Collection, Sequence
+from typing import Final
+
+from stowplan_autoscaling.answers.clauses import sentence
+from stowplan_autoscaling.experiment.judging.fault_rules import SEVERITY
+from stowplan_autoscaling.experiment.wording import counted, seconds
+from stowplan_autoscaling.results.report import WorkloadHarm
+from stowplan_autoscaling.spec.errors import some_of
+
+from .result import DRAIN, DrillReport, DrillResult, worsened
+from .wording import short_names, short_target
+
+_FAULTS: Final = {
+    "zone": "if zone {} is lost",
+    "node": "if node {} is lost",
+    DRAIN: "if node {} is drained",
+    "upgrade": "if the nodes are upgraded",
+    "spot": "if the spot nodes are interrupted",
+    "traffic": "under more traffic",
+}
+
+
+def headline(report: DrillReport) -> str:
+    """Return the verdict on all drills. With a change, it begins with one of the four words of `plan`."""
+    interrupted = "interrupted, so drills are missing" if report.is_interrupted else ""
+    if not report.baseline:
+        return sentence(interrupted, *_verdict(report))
+    if worse := [drill for drill in report.drills if drill.is_harm]:
+        count = f"the change makes {counted(len(worse), 'drill')} worse"
+        if damage := _added_damage(report, worse):
+            return sentence(f"Harm: {damage}", count, interrupted)
+        return sentence(f"Harm: {count}", interrupted, _verdict(report)[0])
+    if report.is_interrupted or "not evaluated" in report.statuses():
+        start = "Not evaluated: whether the change makes a drill worse is not known"
+    elif any(drill.gaps for drill in report.drills):
+        start = "Caution: the drills have gaps, with and without the change"
+    else:
+        start = "No harm found, and no drill gets worse"
+    return sentence(start, interrupted, _verdict(report)[0])
+
+
+def _verdict(report: DrillReport) -> list[str]:
+    """Return the clauses on the result of the drills, of which the first can stand alone."""
+    drills = [drill for drill in report.drills if drill.status != "not applicable"]
+    subject = some_of(report.only, 2) if report.only else "the cluster"
+    if not drills:
+        return ["no drill applies to this cluster"]
+    failed, degraded, unknown = (
+        [drill for drill in drills if drill.status == status] for status in ("failed", "degraded", "not evaluated")
+    )
+    # The change is not to blame for what is left after "No harm found".
+    still = "still " if report.baseline and not any(drill.is_harm for drill in drills) else ""
+    if failed:
+        return [f"{subject} {still}fails {_share(failed, drills)}", _damage(_worst(failed))]
+    if degraded:
+        damage = "" if report.baseline else _damage(_worst(degraded))
+        if damage:
+            return [damage, f"{subject} is degraded for a time in {len(degraded)} of {counted(len(drills), 'drill')}"]
+        return [f"{subject} is {still}degraded for a time in {_share(degraded, drills)}"]
+    if unknown:
+        # The headline of a change has a word of its own.
+        word = "" if report.baseline else "not evaluated: "
+        return [f"{word}the result of {_share(unknown, drills)} is not known"]
+    condition = ", if a new node comes" if any(drill.waiting_pods for drill in drills) else ""
+    if all(drill.kind == "node" for drill in drills) and not report.is_interrupted:
+        nodes = "each node that was drilled" if any(drill.exposed for drill in drills) else "any one node"
+        return [f"{subject} survives the loss of {nodes}{condition}"]
+    passed = _share(drills, drills) if len(drills) == 1 else f"all {len(drills)} drills"
+    return [f"{subject} passes {passed}{condition}"]
+
+
+def _share(some: Sequence[DrillResult], drills: Sequence[DrillResult]) -> str:
+    return f'the drill "{some[0].title}"' if len(some) == 1 else f"{len(some)} of {len(drills)} drills"
+
+
+def _added_damage(report: DrillReport, worse: Sequence[DrillResult]) -> str:
+    """Return the worst damage that the change adds. What the cluster suffers without it too is left out."""
+    drill = _worst(worse)
+    siblings = [other for other in report.drills if other.candidate == drill.candidate]
+    objects = worsened(drill, report.baseline, siblings)
+    return _damage(drill, objects) if objects and drill.status != "passed" else ""
+
+
+def _worst(drills: Sequence[DrillResult]) -> DrillResult:
+    return max(drills, key=lambda drill: (SEVERITY[drill.status], max(map(_gravity, drill.harms), default=())))
+
+
+def _gravity(harm: WorkloadHarm) -> tuple[float, ...]:
+    return harm.is_down, harm.missing, harm.is_losing, harm.down_seconds, harm.lost_seconds
+
+
+def _damage(drill: DrillResult, objects: Collection[str] = ()) -> str:
+    """Return the worst that a drill does to these objects, or to any. It is "" if only the findings can tell that."""
+    blocking = (found for found in drill.findings if found.code == "upgrade-blocked")
+    blockers = [name for found in blocking for name in found.objects if not objects or name in objects]
+    if blockers:
+        return f"{short_names(blockers, 1)} would block the drain of a node"
+    harms = [harm for harm in drill.harms if not objects or harm.workload in objects]
+    worst = max(harms, key=_gravity, default=None)
+    if worst is None or not (lack := _lack(worst)):
+        return ""
+    return f"{short_names([worst.workload])} would {lack} {_FAULTS[drill.kind].format(short_target(drill))}"
+
+
+def _lack(harm: WorkloadHarm) -> str:
+    if harm.is_down:
+        return "stay down"
+    if harm.missing:
+        return f"not get back {counted(harm.missing, 'replica')}"
+    if harm.down_seconds and not harm.is_losing:
+        return f"be down for {seconds(harm.down_seconds)}"
+    return "drop some of its load" if harm.lost_seconds else ""

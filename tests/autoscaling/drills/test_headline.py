@@ -1,0 +1,57 @@
+"""The headline of the drills says who would lack what, and blames a change only for what it adds."""
+
+import pytest
+from msgspec.structs import replace
+
+from stowplan_autoscaling.drills.headline import headline
+from stowplan_autoscaling.drills.result import DrillReport, DrillResult, before_of
+from stowplan_autoscaling.results.report import Finding, WorkloadHarm
+
+
+def harm(name, **damage):
+    return WorkloadHarm(workload=f"Deployment shop/{name}", replicas=3, **damage)
+
+
+def drill(status, *harms, kind="zone", target="a", **fields):
+    workloads = tuple(harm.workload for harm in harms)
+    return DrillResult(kind=kind, target=target, status=status, harms=harms, workloads=workloads, **fields)
+
+
+def headline_of(*drills, baseline=()):
+    if baseline:
+        drills = tuple(replace(drill, before=before_of(drill, baseline, drills)) for drill in drills)
+    return headline(DrillReport(name="shop", start="", drills=drills, baseline=baseline))
+
+
+@pytest.mark.parametrize(
+    ("damage", "said"),
+    [
+        ({"is_down": True, "missing": 3}, "stay down"),
+        ({"missing": 2}, "not get back 2 replicas"),
+        ({"is_losing": True, "lost_seconds": 90.0}, "drop some of its load"),
+    ],
+)
+def test_a_failure_names_the_workload_that_suffers_most(damage, said):
+    light = drill("failed", harm("api", down_seconds=5.0), target="b")
+    grave = drill("failed", harm("api", down_seconds=5.0), harm("web", **damage))
+    assert headline_of(light, grave) == f"The cluster fails 2 of 2 drills. shop/web would {said} if zone a is lost."
+
+
+def test_a_disruption_has_its_length():
+    lost = drill("degraded", harm("web", down_seconds=40.0), kind="node", target="ip-10-0-0-1.ec2.internal")
+    assert headline_of(drill("passed"), lost).startswith("shop/web would be down for 40 s if node ip-10-0-0-1 is lost.")
+
+
+def test_a_blocked_upgrade_names_what_blocks_it():
+    found = Finding(code="upgrade-blocked", objects=("PodDisruptionBudget shop/web",))
+    text = headline_of(drill("failed", kind="upgrade", target="", findings=(found,)))
+    assert text.endswith("PodDisruptionBudget shop/web would block the drain of a node.")
+
+
+def test_a_change_is_not_blamed_for_an_old_fault():
+    old = harm("db", is_down=True, missing=3)
+    baseline = (drill("failed", old),)
+    text = headline_of(drill("failed", old, harm("web", down_seconds=40.0)), baseline=baseline)
+    assert text == "Harm: shop/web would be down for 40 s if zone a is lost. The change makes 1 drill worse."
+    text = headline_of(drill("failed", old), baseline=baseline)
+    assert text == 'No harm found, and no drill gets worse. The cluster still fails the drill "zone a".'
