@@ -21,6 +21,7 @@ from stowplan_autoscaling.loading.pools.autoscaler_groups import has_priorities
 from stowplan_autoscaling.loading.pools.group_objects import changed_groups
 
 from .bearing import Surroundings, bearing_of_use
+from .other_classes import other_class_records
 from .records import ChangeRecord, records_of, whole_record
 from .settings import changed_profiles, changed_routes, changed_settings
 from .unread import as_read
@@ -66,6 +67,7 @@ def records_between(before: LoadedSimulation, after: LoadedSimulation) -> list[C
         elif was is None or now is None or was.value != now.value:
             whole = replace(whole, workloads=_workloads(whole.versions, by_namespace[latest.namespace]))
             records += (as_read(record, row, before) for record in records_of(whole, row, around))
+    records += other_class_records(before, after, around)
     records += of_groups.values()
     records += _load_records(before.spec.load_factors, after.spec.load_factors)
     for target, leaf in changed_groups(before, after):

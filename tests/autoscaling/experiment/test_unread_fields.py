@@ -64,6 +64,34 @@ def test_a_change_of_a_node_class_replaces_its_nodes_if_the_provider_would(tmp_p
 
 
 @pytest.mark.parametrize(
+    ("edits", "unread"),
+    [
+        ({}, ""),
+        ({"spec tags": {"team": "shop"}, "spec metadataOptions": None, "spec kubelet": {"maxPods": 30}}, ""),
+        ({"spec userData": "exit 1"}, "EC2NodeClass next: spec.userData is not simulated"),
+        ({"spec subnetSelectorTerms": [{"id": "subnet-2"}]}, "EC2NodeClass next: spec.subnetSelectorTerms"),
+    ],
+)
+def test_a_move_to_another_node_class_is_judged_like_an_edit_of_the_class(tmp_path, edits, unread):
+    cluster = with_karpenter()
+    own = {"userData": "exit 0", "subnetSelectorTerms": [{"id": "subnet-1"}]}
+    cluster.of("EC2NodeClass")[0]["spec"] = EC2 | own
+    other = manifest_of(cluster, "EC2NodeClass", "default", {"metadata name": "next", **edits})
+    pool = manifest_of(cluster, "NodePool", "default", {"spec template spec nodeClassRef name": "next"})
+    gaps = blocking(loaded(tmp_path, cluster, other, pool))
+    assert unread in gaps if unread else gaps == ""
+
+
+def test_a_pool_may_move_to_a_class_that_has_nodes_already(tmp_path):
+    cluster = with_karpenter()
+    to_next = {"spec template spec nodeClassRef name": "next"}
+    for kind, edits in (("EC2NodeClass", {"spec userData": "exit 0"}), ("NodePool", to_next)):
+        cluster.add(manifest_of(cluster, kind, "default", {"metadata name": "next", "metadata uid": kind, **edits}))
+    cluster.of("Node")[0]["metadata"]["labels"]["karpenter.sh/nodepool"] = "next"
+    assert blocking(loaded(tmp_path, cluster, manifest_of(cluster, "NodePool", "default", to_next))) == ""
+
+
+@pytest.mark.parametrize(
     ("scaler", "key", "is_simulated"),
     [
         ("kafka", "allowIdleConsumers", True),
