@@ -1,5 +1,6 @@
 """Pools that change their machines or are deleted, the zones of new nodes, and DaemonSets that lose nodes."""
 
+import json
 from collections import Counter
 from copy import deepcopy
 
@@ -20,6 +21,7 @@ from stowplan_autoscaling.results import Recorder, RunHeader
 from stowplan_autoscaling.results.sink import NullSink
 from support.drill_clusters import ZONE, Cluster
 from support.eks_dump import workload
+from support.priced_clusters import plan
 
 TYPE, TERMS = "node.kubernetes.io/instance-type", "karpenter.sh/capacity-type"
 DELETED = [{"kind": "NodePool", "name": "default"}]
@@ -139,6 +141,17 @@ def test_only_a_budget_keeps_a_workload_up_while_its_pool_is_replaced(tmp_path, 
     assert any(ruling.blocks for ruling in report.rulings) != has_budget
     assert ("deleted-pool" in [finding.cause for finding in report.candidates[1].findings]) != has_budget
     assert "zones" in [note.code for note in report.notes]
+
+
+@pytest.mark.slow
+def test_a_deleted_pool_whose_pods_may_not_be_disrupted_needs_caution(tmp_path):
+    cluster = Cluster(2, karpenter=["on-demand"]).deployment("web", 2, cpu="3")
+    for pod in cluster.of("Pod"):
+        pod["metadata"]["annotations"] = {"karpenter.sh/do-not-disrupt": "true"}
+    for name, pool in (("old", "default"), ("new", "next")):
+        (tmp_path / f"{name}.json").write_text(json.dumps(node_pool(cluster, pool)))
+    text = plan(tmp_path, cluster, "--base", tmp_path / "old.json", "-f", tmp_path / "new.json")
+    assert "Caution: 2 old nodes could not be drained" in text
 
 
 def test_a_deletion_is_not_evaluated_where_karpenter_does_not_run(tmp_path):

@@ -45,7 +45,8 @@ def side_effects(subject: Subject) -> list[SideEffect]:
     for ruling in rulings:
         lasts = _lasts(subject, ruling)
         ruled.append(SideEffect(prediction(report, ruling, lasts=lasts), lasts, ruling.why, ruling.workload))
-    return list(dict.fromkeys(filter(None, [_unused_commitment(subject), *ruled, more_evictions(subject)])))
+    effects = [_unused_commitment(subject), *ruled, _unfinished_deletion(subject), more_evictions(subject)]
+    return list(dict.fromkeys(filter(None, effects)))
 
 
 def more_evictions(subject: Subject) -> SideEffect | None:
@@ -76,6 +77,19 @@ def _later_evictions(subject: Subject) -> dict[str, int] | None:
     """Return the evictions that are no part of the change's transition, or None if no transition evicts a pod."""
     transition = subject.candidate.transition
     return transition.later_evictions if transition and transition.evictions else None
+
+
+def _unfinished_deletion(subject: Subject) -> SideEffect | None:
+    """Return that a change which deletes a NodePool leaves old nodes, as a pod with do-not-disrupt makes it do."""
+    review, transition = subject.report.review, subject.candidate.transition
+    if review is None or transition is None or not transition.remaining_nodes:
+        return None
+    changes = review.diff_of(subject.candidate.name)
+    if not any(change.kind == "NodePool" and change.action == "deleted" for change in changes):
+        return None
+    nodes = counted(len(transition.remaining_nodes), "old node")
+    why = "Karpenter waits for pods with do-not-disrupt, and for PodDisruptionBudgets that allow no eviction."
+    return SideEffect(f"{nodes} could not be drained", why=(why,))
 
 
 def _unused_commitment(subject: Subject) -> SideEffect | None:
