@@ -172,7 +172,8 @@ def rollout_findings(
         was = earlier.get(name)
         is_new_hang = holdup.hangs and not (was and was.hangs)
         if sources := _sources_of_room(after.loaded, name, holdup):
-            if is_new_hang:
+            is_broken = any(source.code == "scale-up-fails" for source in sources)
+            if is_new_hang or (holdup.hangs and is_broken and _starts_rollout(before, after, name)):
                 reason = f"the next rollout of {name} needs another node, and {sources[0].reason}"
                 findings.gaps.append(new_gap("node-not-simulated", reason, remedy=sources[0].remedy, workloads=[name]))
         elif is_new_hang:
@@ -183,6 +184,11 @@ def rollout_findings(
         if before.usual.get(name) and after.stops_all_pods(name) and not before.stops_all_pods(name):
             findings.slowed.append(_downtime(after, "rollout", name, Constraint("stops-all-pods")))
     return findings._replace(compared=list(_compared(before, after, changed)))
+
+
+def _starts_rollout(before: Releases, after: Releases, name: str) -> bool:
+    """Return whether the change itself replaces the pods of a workload."""
+    return name in before.workloads and template_of(before.workloads[name]) != template_of(after.workloads[name])
 
 
 def _has_one_node(releases: Releases, name: str) -> bool:

@@ -11,9 +11,12 @@ from collections.abc import Collection, Mapping, Sequence
 from typing import Any
 
 from stowplan_autoscaling.cluster.controllers.deployment.arithmetic import DESIRED_REPLICAS, MAX_REPLICAS
+from stowplan_autoscaling.inputs.config_maps import TAKEN_AT
 from stowplan_autoscaling.inputs.keys import Key
 from stowplan_autoscaling.loading.downward import READS
+from stowplan_autoscaling.loading.dump_time import snapshot_seconds
 from stowplan_autoscaling.loading.heaps import HEAPS
+from stowplan_autoscaling.loading.running_schedulers import snapshot_data, with_snapshot_data
 
 from .output import timestamp
 from .snapshot import Object, Owners, controller_key, created_at, dig, key_of, seconds_of
@@ -70,10 +73,14 @@ def rewound(
     counts |= {keys[0]: replicas[owner] for owner, keys in sets.items() if len(keys) == 1}
     surplus = _surplus(kept, counts)
     counts = {key: count for key, count in counts.items() if key not in by_hand}
-    return [
+    first = [
         *(_node_before(each, start) for each in nodes),
         *(_before(each, counts, start - settle) for each in kept if key_of(each) not in surplus),
     ]
+    if TAKEN_AT in snapshot_data(objects) or (taken := snapshot_seconds(objects)) is None:
+        return first
+    # The nodes' heartbeats no longer date the dump, and the age of a pool's fault counts from that date.
+    return with_snapshot_data(first, {TAKEN_AT: timestamp(taken)})
 
 
 def no_longer_rebuilt(rebuilt: Mapping[Key, Object], first: Sequence[Object], owners: Owners) -> dict[Key, Object]:

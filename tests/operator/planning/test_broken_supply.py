@@ -8,7 +8,11 @@ import numpy as np
 import pytest
 
 from stowplan_autoscaling.cosim.caps import can_add
+from stowplan_autoscaling.experiment import plan_of
 from stowplan_autoscaling.experiment.rollout_check import Releases, rollout_findings
+from stowplan_autoscaling.fitting.incidents import NO_HISTORY
+from stowplan_autoscaling.fitting.rewind import rewound
+from stowplan_autoscaling.fitting.snapshot import Owners
 from stowplan_autoscaling.fitting.symptoms import symptoms_of
 from stowplan_autoscaling.loading.pools.autoscaler_health import AutoscalerHealth, health_of
 from stowplan_autoscaling.loading.pools.failing_pools import held_pools
@@ -150,6 +154,23 @@ def test_a_dead_autoscaler_removes_no_node_and_blocks_no_pod_that_fits(tmp_path)
     assert [side["metrics"]["nodes.mean"]["median"] for side in candidates(tmp_path)] == [3, 3]
 
 
+@pytest.mark.parametrize(
+    ("cluster", "causes"),
+    [
+        (with_pool(status="False", minutes=25), ["pool"]),
+        (with_pool(status="False", minutes=2), []),
+        (with_status(minutes=25), ["autoscaler-silent"]),
+        (with_status(), []),
+    ],
+)
+def test_a_fault_that_began_within_the_history_counts(tmp_path, cluster, causes):
+    start = int(datetime.fromisoformat(ago(60)).timestamp())
+    at_start = Cluster(0)
+    at_start.items = rewound(cluster.items, cluster.of("Node"), {}, Owners(cluster.items, NO_HISTORY), start, 0)
+    faults = plan_of(at_start.write(tmp_path, recording={}, candidates=[{"name": "current"}])).first.supply_faults
+    assert [fault.cause for fault in faults] == causes
+
+
 @pytest.mark.parametrize("recorded_nodes", [(2, 2), (1, 2)], ids=["steady", "grown"])
 @pytest.mark.parametrize("ready", ["False", "True"])
 def test_a_rollout_gets_no_node_of_a_broken_pool_whatever_the_history_shows(tmp_path, ready, recorded_nodes):
@@ -163,6 +184,22 @@ def test_a_rollout_gets_no_node_of_a_broken_pool_whatever_the_history_shows(tmp_
     assert [gap.reason for gap in gaps] == ([reason] if ready == "False" else [])
     # Only the replay needs the nodes that the history gained.
     assert bool(held_pools(after.loaded)) == (ready == "False" and recorded_nodes == (2, 2))
+
+
+@pytest.mark.parametrize(
+    ("edits", "is_blocked"),
+    [
+        ({"spec template spec containers 0 resources requests memory": "2Gi"}, True),
+        ({"spec minReadySeconds": 5}, False),
+    ],
+)
+def test_a_rollout_that_hangs_today_blocks_only_a_change_that_starts_one(tmp_path, edits, is_blocked):
+    cluster = with_pool(status="False")
+    strategy = {"type": "RollingUpdate", "rollingUpdate": {"maxSurge": 1, "maxUnavailable": 0}}
+    cluster.of("Deployment")[0]["spec"]["strategy"] = strategy
+    sides = loaded(tmp_path, cluster, manifest_of(cluster, "Deployment", "web", edits)).loaded.values()
+    before, after = (Releases(side, {}) for side in sides)
+    assert bool(rollout_findings(before, after, ["Deployment shop/web"]).gaps) == is_blocked
 
 
 @pytest.mark.parametrize("ready", ["False", "True"])
