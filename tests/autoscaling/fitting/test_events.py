@@ -327,3 +327,9 @@ def test_a_workload_that_waits_for_a_terminating_pod_is_down(kind, spec, deleted
     found = [(symptom.cause, symptom.evidence["down"]) for symptom in symptoms_of(dump)]
     assert found == ([("stuck-terminating", f"{kind} shop/db")] if is_stuck else [])
     assert [message.quote.reason for message in messages_of(dump)] == ["FailedKillPod"]
+
+
+@pytest.mark.parametrize(("reason", "is_said"), [("Error", True), ("OOMKilled", False)])
+def test_a_kill_says_that_it_was_not_for_memory(reason, is_said):
+    (symptom,) = symptoms_of([node(), *workload(failing(reason=reason))])
+    assert ("The reason of that kill is Error, and not OOMKilled." in symptom.why) == is_said

@@ -27,6 +27,7 @@ if TYPE_CHECKING:
 
 _LEAST_WAIT: Final = 1800.0
 """This is twice the time for which either autoscaler waits for a new node, by default."""
+_AFTER_FAILED_LAUNCH: Final = "remove the cause that the Event of the failed launch names, such as a quota of the cloud"
 _TIMERS: Final = 3
 """A spare node is overdue after this many times its longest timer."""
 
@@ -49,10 +50,12 @@ def with_missing_scale_up(
     waited = float(symptom.evidence.get("lasted", 0))
     for launch in explanations:
         if launch.code == "node-chosen" and symptom.objects[0] in launch.objects:
-            failures = messages_about(messages, launch.objects[:1], [Topic.SCALE_UP])
-            ages = (message.quote.age_seconds for message in failures)
-            if waited >= _LEAST_WAIT or any(age is not None and age <= waited for age in ages):
-                evidence = {**symptom.evidence, "pool": launch.objects[0]}
+            quotes = [message.quote for message in messages_about(messages, launch.objects[:1], [Topic.SCALE_UP])]
+            failures = [quote for quote in quotes if quote.age_seconds is not None and quote.age_seconds <= waited]
+            evidence = {**symptom.evidence, "pool": launch.objects[0]}
+            if failures:
+                evidence |= {"failure": failures[0].reason, "advice": _AFTER_FAILED_LAUNCH}
+            if failures or waited >= _LEAST_WAIT:
                 return merged([replace(symptom, cause="no-scale-up", evidence=evidence)])
     about_pods = messages_about(messages, symptom.objects, [Topic.PENDING])
     if any(message.quote.reason == FAILED_SCALE_UP for message in about_pods):

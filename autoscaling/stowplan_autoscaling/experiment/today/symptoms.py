@@ -28,6 +28,8 @@ from .dump import Dump
 from .holders import blocked_drain, selector_sharer, volume_holder
 
 _HPA: Final = "HorizontalPodAutoscaler"
+_KILLED: Final = 137
+"""A container has this exit code after an OOM kill, but also after a failed probe."""
 
 
 class _BadCondition(NamedTuple):
@@ -280,6 +282,8 @@ def _attempts(pod: Object) -> dict[str, float | str]:
             ended = at(container, "state", "terminated") or at(container, "lastState", "terminated")
             if isinstance(code := ended.get("exitCode"), int):
                 evidence["exit_code"] = str(code)
+                if code == _KILLED and ended.get("reason") not in (None, "", "OOMKilled"):
+                    evidence["kill_reason"] = str(ended["reason"])
     return evidence
 
 

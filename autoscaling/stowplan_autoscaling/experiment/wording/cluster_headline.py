@@ -54,6 +54,8 @@ def _cause(found: Finding) -> str:
         # The symptom is all that is known about why it is down.
         clauses = [filled(cause.title.replace("{object}", "it"), found)]
     if has_trait(found, Trait.AUTOSCALER_IDLE):
+        if "failure" in found.evidence:
+            return filled(cause.if_known[0], found)
         # The first clause only says what would help.
         return clauses[-1] if clauses else ""
     return ", and ".join(filter(None, clauses))

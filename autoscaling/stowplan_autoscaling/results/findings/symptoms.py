@@ -32,6 +32,7 @@ CODES: Final = {
                 ("a new node of {pool} would take {pods:it|them}", "the node autoscaler has added none"),
                 "read the log of the node autoscaler",
                 title=_PODS + " stuck in Pending",
+                if_known=("the launches of {pool} fail with {failure}",),
                 traits=Trait.AUTOSCALER_IDLE,
                 fault=faults.NO_NEW_NODE,
             ),
@@ -65,7 +66,11 @@ CODES: Final = {
             "crash": Cause(
                 fix=_LAST_LOG,
                 title=_PODS + " with a failing container ({detail})",
-                if_known=("that container has restarted {restarts:time}", "its last exit code was {exit_code}"),
+                if_known=(
+                    "that container has restarted {restarts:time}",
+                    "its last exit code was {exit_code}",
+                    "the reason of that kill is {kill_reason}, and not OOMKilled",
+                ),
                 fault=faults.CRASHES,
             ),
             "container-not-created": Cause(
