@@ -7,6 +7,7 @@ from collections.abc import Collection, Mapping
 from dataclasses import replace
 
 from stowplan_autoscaling.answers.blocks import Answer, Block, FindingCard, FindingList, Listing, Paragraph
+from stowplan_autoscaling.answers.clauses import capitalized
 from stowplan_autoscaling.experiment.comparison import ComparisonReport
 from stowplan_autoscaling.spec.option_terms import WRITTEN_NAME
 
@@ -64,7 +65,8 @@ def with_group_names(answer: Answer, groups: Collection[str]) -> Answer:
         return answer
 
     def named(text: str) -> str:
-        return group_names_in(text, groups)
+        renamed = group_names_in(text, groups)
+        return capitalized(renamed) if text[:1].isupper() else renamed
 
     def renamed_card(card: FindingCard) -> FindingCard:
         lines = [line if line.is_private else line._replace(text=named(line.text)) for line in card.lines]
@@ -77,6 +79,7 @@ def with_group_names(answer: Answer, groups: Collection[str]) -> Answer:
             return replace(block, items=list(map(named, block.items)))
         if isinstance(block, FindingList):
             return replace(block, findings=list(map(renamed_card, block.findings)))
-        return replace(block, rows=[[cell._replace(text=named(cell.text)) for cell in row] for row in block.rows])
+        rows = [[cell._replace(text=group_names_in(cell.text, groups)) for cell in row] for row in block.rows]
+        return replace(block, rows=rows)
 
     return replace(answer, blocks=list(map(renamed, answer.blocks)))
