@@ -51,7 +51,7 @@ def answer_of(report: TuningReport, command: str = "stowplan tune", *, offers_me
     report = RealNames(report.rollouts).view(report)
     blocks: list[Block] = [
         _headline(report),
-        Paragraph(about_cost(report), is_apart=True),
+        Paragraph(sentence(_safety(report), about_cost(report)), is_apart=True),
         repairs_of(report),
         _requests(report),
         _autoscalers(report),
@@ -102,6 +102,14 @@ def remarks_of(report: TuningReport, more_doubts: Sequence[str] = ()) -> list[Bl
 def _headline(report: TuningReport) -> Paragraph:
     # A report of an earlier release may have only its summary.
     return Paragraph(report.headline or report.summary, "headline")
+
+
+def _safety(report: TuningReport) -> str:
+    """Return the clause for advice that has passed all its checks, or else ""."""
+    has_gaps = bool(report.coverage and report.coverage.gaps)
+    if report.status != "tuned" or report.unchecked or report.trade_offs or report.side_effects or has_gaps:
+        return ""
+    return "a simulation of the whole cluster found no harm in it"
 
 
 def _doubts(report: TuningReport) -> list[str]:
