@@ -83,8 +83,14 @@ def _next_step(report: DrillReport, asked: Asked) -> Paragraph:
         if folders:
             text = "Next: check that the fixes work together, and then apply their patches."
             words = ["stowplan", "drill", *asked.kinds, *asked.plan_options, *asked.options, "--patch", folders[0]]
+        elif set(report.statuses()) - {"not applicable"} == {"passed"} and not report.is_interrupted:
+            text = "Next: nothing needs a fix."
+            if any(drill.waiting_pods for drill in report.drills):
+                text = "Next: check that your cloud quota has room for a new node. The drills assume that."
     elif "harm" in report.statuses():
-        text = f"Next: do not apply it without the fixes in {folders[0]}." if folders else "Next: do not apply it."
+        text = "Next: do not apply it."
+        if folders:
+            text = 'Next: do not apply it as it is. Change it as "Fix" says, and drill again.'
     elif "not evaluated" in report.statuses():
         text = 'Next: close the gaps under "Not evaluated", and drill again.'
     elif asked.can_plan:

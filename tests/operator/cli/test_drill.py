@@ -84,6 +84,11 @@ def test_the_last_line_drills_the_confirmed_fixes(tmp_path):
     assert again.startswith("No harm found, and no drill gets worse. The cluster survives")
 
 
+def test_drills_that_pass_end_with_a_next_step(tmp_path):
+    Cluster().deployment("web", 3).write(tmp_path)
+    assert "Next: nothing needs a fix." in invoke("drill", "zone", *SNAPSHOT, "--no-report").stdout
+
+
 @pytest.mark.slow
 def test_an_edit_of_the_recorded_example_is_drilled_on_that():
     options = ("upgrade", "--example", "-j1", "--no-report", "--no-confirm", "--set")

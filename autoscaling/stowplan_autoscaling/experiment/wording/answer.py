@@ -81,6 +81,8 @@ def answer_of(
     if report.seeds:
         blocks += _background(narrowed(report), told, with_costs=with_costs)
     blocks.append(Listing("Warnings", parts.warnings(report), is_folded=True))
+    if report.review is None and asked is not None:
+        blocks.append(_step_for_recommended(report))
     if report.review and report.review.undo and len(report.candidates) == 2:
         blocks = payback_blocks(report, report.review.undo, blocks)
         lines += _PAYBACK_LINES
@@ -158,6 +160,17 @@ def _ranking(report: ComparisonReport) -> list[Block]:
         *transition_blocks(report),
         Paragraph(basis, "note", link=("See the curves", "backtest") if report.backtest else None),
     ]
+
+
+def _step_for_recommended(report: ComparisonReport) -> Paragraph:
+    """Return the next step of `compare` if it recommends another candidate than the baseline."""
+    name = report.verdict.recommended
+    if name in {"", report.baseline} or not report.is_complete:
+        return Paragraph("")
+    text = f"Next: apply the settings of {name} to your cluster. --details lists them."
+    if len(report.seeds) == 1:
+        text = f"Next: one run may favor {name} by chance. Confirm it with --seeds 4, and then apply its settings."
+    return Paragraph(text, is_apart=True)
 
 
 def _figures(report: ComparisonReport, subjects: Sequence[Subject], *, details: bool) -> list[Block]:

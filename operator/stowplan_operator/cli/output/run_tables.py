@@ -7,6 +7,7 @@ from functools import partial
 from typing import IO, Final
 
 from stowplan_autoscaling.answers.blocks import Answer, Block, Cell, Column, FindingList, Paragraph, Table
+from stowplan_autoscaling.answers.clauses import sentence
 from stowplan_autoscaling.answers.durations import seconds
 from stowplan_autoscaling.experiment.wording import amount, counted
 from stowplan_autoscaling.experiment.wording.finding_cards import finding_card
@@ -24,6 +25,8 @@ _MOST_SCALED: Final = 3
 _MOST_FINDINGS: Final = 10
 _MOST_WAITS: Final = 4
 _WIDE: Final = 120
+_ALL_SERVED: Final = 0.99995
+"""From this share, the table shows 100.00%."""
 _WAITS: Final = {
     "metric": "metric delay",
     "queue": "scheduler's queue",
@@ -54,6 +57,7 @@ def print_run(report: RunReport, file: IO[str]) -> None:
         *_objectives(report),
         *_pools(report, spark),
         Table("", [Column("", "value"), Column("")], [list(map(Cell, row)) for row in _facts(report)], is_plain=True),
+        _next_step(shown),
     ]
     print_answer(Answer(inputs.name, blocks), file, {}, details=True)
 
@@ -64,13 +68,31 @@ def _headline(report: RunReport, findings: Sequence[Finding]) -> str:
             f"Not complete ({report.stopped}): the run reached {seconds(report.reached)} of {seconds(report.duration)}."
         )
     if broken := next(filter(is_broken, findings), None):
-        return f"{finding_card(broken).title}."
+        return sentence(finding_card(broken).title, _served(report))
     if missed := [objective.name for objective in report.objectives if not objective.met]:
         return f"The run misses the SLO {some_of(missed, 2)}."
     text = f"The run has {counted(len(findings), 'finding')}." if findings else "No fault was found."
     if report.cost is None:
         return text
     return f"{text} The nodes cost {report.cost.total:,.2f} {report.cost.currency} in {seconds(report.reached)}."
+
+
+def _served(report: RunReport) -> str:
+    """Return the clause on how much load was served, or "" if the run has none."""
+    shares = {service.demand: service.served / service.offered for service in report.services if service.offered}
+    if not shares:
+        return ""
+    worst = min(shares, key=lambda demand: shares[demand])
+    if shares[worst] >= _ALL_SERVED:
+        return "all load was served"
+    return f"only {shares[worst]:.2%} of the demand {worst} was served"
+
+
+def _next_step(findings: Sequence[Finding]) -> Paragraph:
+    if not findings or not findings[0].edits:
+        return Paragraph("")
+    text = "Next: run `stowplan compare`, with the edit of finding 1 as a candidate."
+    return Paragraph(text, is_apart=True)
 
 
 def _others(count: int) -> Paragraph:
