@@ -44,7 +44,7 @@ def findings_of_today(of_runs: Sequence[Finding], plan: Plan, runs: Mapping[int,
         kept = kept_node_findings(plan, FindingCost(currency=first_run.currency, is_estimate=first_run.is_estimate))
         started = read_started(plan.source)
         if started is not None:
-            of_runs = [found for found in of_runs if not has_trait(found, Trait.OF_ONE_MOMENT)]
+            of_runs = list(_beside_started(of_runs, started.findings))
         surveyed = [_stated(found, plan) for found in (*kept, *(started.findings if started else ()))]
         of_runs = sorted([*_beside_survey(of_runs, kept, symptoms, plan), *surveyed], key=rank)
     if symptoms:
@@ -55,6 +55,16 @@ def findings_of_today(of_runs: Sequence[Finding], plan: Plan, runs: Mapping[int,
 
 def _stated(found: report.Finding, plan: Plan) -> Finding:
     return Finding(**asdict(found), text=sentence(found), seeds=plan.seeds)
+
+
+def _beside_started(of_runs: Sequence[Finding], started: Sequence[report.Finding]) -> Iterator[Finding]:
+    """Yield a replay's findings without those about its last moment, unless only the replay shows money at stake."""
+    codes = {found.code for found in started}
+    for found in of_runs:
+        if not has_trait(found, Trait.OF_ONE_MOMENT):
+            yield found
+        elif found.cost.monthly and found.code not in codes:
+            yield restated(found, {**found.evidence, "seen": "replay"})
 
 
 def _beside_survey(

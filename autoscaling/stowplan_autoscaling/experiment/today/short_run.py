@@ -71,6 +71,8 @@ class Suspects:
             # Within minutes, it is chance which pods are moved or replaced. Such findings are left to the replay.
             if found.code == NODE_KEPT or has_trait(found, Trait.CHURN | Trait.PLANNED):
                 continue
+            if has_trait(found, Trait.OF_ONE_MOMENT):
+                continue
             is_preempted = found.code == "pods-preempted" or found.evidence.get("reason") == "preempted"
             ends_pods = is_preempted or found.cost.outage_seconds > 0 or has_trait(found, Trait.LACKS_MEMORY)
             if ends_pods and healthy.issuperset(found.objects):

@@ -311,6 +311,7 @@ CODES: Final[Mapping[str, Code]] = {
         why=(
             "{count} of type {smaller} would do for each",
             "Karpenter packs Pending pods onto as few nodes as {object} allows, and never splits a node",
+            "{seen:the % shows this, but not the snapshot}",
         ),
         brief="Karpenter runs {nodes:node} of type {type}, where {count} of type {smaller} would do for each",
         fix=nodes.DROP_TYPE,
