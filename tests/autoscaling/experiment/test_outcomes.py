@@ -217,7 +217,7 @@ def test_a_goal_on_an_unknown_workload_is_refused(tmp_path, metric, message):
     ("nodes", "recommended", "summary"),
     [
         (20, "x", "Use x: it saves 730 USD a month (5.0%)"),
-        (22, "today", "Inconclusive: x saves 730 USD a month (5.0%), which is within the backtest error of 9.1%; keep"),
+        (22, "today", "Inconclusive: x saves 730 USD a month (5.0%), which is within the backtest error of 9.1%. Keep"),
         (24, "today", "Not evaluated: the backtest is more than 10% off for node-hours (-16.7%)"),
     ],
 )

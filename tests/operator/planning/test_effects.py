@@ -17,10 +17,10 @@ NEVER = "Caution: the change never took effect"
 @pytest.mark.parametrize(
     ("setting", "words"),
     [
-        ("hpa/web:max=12", f"{NEVER}."),
-        ("pdb/web:maxUnavailable=2", f"{NEVER}."),
+        ("hpa/web:max=12", f"{NEVER} in the simulation, so it is untested."),
+        ("pdb/web:maxUnavailable=2", f"{NEVER} in the simulation, so it is untested."),
         ("deploy/off:memory=2Gi", f"{NEVER} for Deployment shop/off, which had no pod"),
-        ("hpa/web:max=12,14", f"{NEVER}."),
+        ("hpa/web:max=12,14", f"{NEVER} in the simulation, so it is untested."),
         ("hpa/web:min=5", ""),
         ("deploy/web:spec.template.spec.nodeSelector.kubernetes.io/os=linux", ""),
     ],

@@ -35,7 +35,7 @@ from .labels import labels_of, with_group_names, with_labels
 from .narrowing import narrowed
 from .next_step import next_step
 from .payback import payback_blocks
-from .predictions import rulings_to_list
+from .predictions import failed_checks, rulings_to_list
 from .repeating import Asked, command_with_change
 from .sizes import alternative_blocks, comparison_blocks
 from .subject import Subject
@@ -126,7 +126,7 @@ def _change_blocks(
         FindingList(_cards(remaining, command_of), title="Still a problem", most=_CARDS, least=1),
         FindingList(_cards(elsewhere, command_of), title="Already a problem", most=1),
     ]
-    if len(subjects) == 1 and not causes[subjects[0].candidate.name]:
+    if len(subjects) == 1 and not causes[subjects[0].candidate.name] and not untested_setting(subjects[0]):
         blocks += change_explanations(subjects[0].candidate, subjects[0].objects)
     return [*blocks, *doubt_blocks(report, subjects), next_step(report, verdict, asked, corrected)], told
 
@@ -178,12 +178,19 @@ def _figures(report: ComparisonReport, subjects: Sequence[Subject], *, details: 
         return []
     if report.has_own_goals or not subjects:
         return [parts.ranking_table(report), Paragraph(parts.table_note(report), "note")]
+    if len(subjects) == 1 and not details and _has_moot_figures(subjects[0]):
+        return [replace(parts.ranking_table(report), title="Before and after", is_folded=True)]
     blocks = comparison_blocks(subjects[0]) if len(subjects) == 1 else alternative_blocks(report)
     candidates = sorted(report.candidates, key=lambda candidate: not candidate.is_baseline)
     blocks.append(job_table(candidates, is_relevant=any(subject.concerns_jobs for subject in subjects)))
     if not details:
         blocks.append(replace(parts.ranking_table(report), title="Before and after", is_folded=True))
     return blocks
+
+
+def _has_moot_figures(subject: Subject) -> bool:
+    """Return whether a change fails a check at the same cost. Its sizes may count pods that cannot run."""
+    return bool(failed_checks(subject.report, subject.candidate.name)) and not subject.has_moved(parts.MONTHLY)
 
 
 def _harm(

@@ -2,11 +2,14 @@
 
 from __future__ import annotations
 
+import shlex
 from typing import Final
 
 from stowplan_autoscaling.answers.blocks import Paragraph
 from stowplan_autoscaling.answers.clauses import sentence
 from stowplan_autoscaling.experiment.comparison import ComparisonReport
+from stowplan_autoscaling.inputs.keys import Key
+from stowplan_autoscaling.results.coverage import GapReport
 from stowplan_autoscaling.spec.errors import some_of
 
 from . import parts
@@ -66,8 +69,18 @@ def _to_evaluate(report: ComparisonReport, asked: Asked) -> tuple[str, str]:
         )
     gaps = [gap for gap in report.coverage.gaps if gap.candidates] if report.coverage else []
     if gaps and gaps[0].remedy:
-        return gaps[0].remedy, ""
+        return _remedy(report, gaps[0], asked)
     return "try this change on a test cluster, since this answer cannot tell what it does", ""
+
+
+def _remedy(report: ComparisonReport, gap: GapReport, asked: Asked) -> tuple[str, str]:
+    if gap.code == "usage-unknown" and "--no-prometheus" in asked.options:
+        return f"{gap.remedy}. Give --prometheus-url in place of --no-prometheus", ""
+    broken = Key.parse(gap.finding.objects[0]) if gap.finding and gap.finding.objects else None
+    if broken is not None and broken.kind == "NodePool" and broken.name not in report.node_groups:
+        command = shlex.join(["kubectl", "describe", "nodepool.karpenter.sh", broken.name])
+        return f"{gap.remedy}. This command shows its node class and its conditions", command
+    return gap.remedy, ""
 
 
 def _drill(step: str, name: str, asked: Asked) -> tuple[str, str]:
@@ -93,7 +106,7 @@ def _to_apply(subject: Subject, asked: Asked, *, is_alone: bool) -> tuple[str, s
             return "plan again with --seeds 4, to learn what the profile saves", asked.command("plan", "--seeds", "4")
         if not releases.obstacle:
             return "keep the cluster as it is, unless you want the change for another reason than its cost", ""
-    start = "if you accept that, apply" if outcome_of(subject) is Outcome.CAUTION else "apply"
+    start = "if you accept the caution at the top, apply" if outcome_of(subject) is Outcome.CAUTION else "apply"
     patches = asked.patches.get(name)
     if patches is None:
         what = some_of(asked.files, 2) if asked.files else "it" if is_alone else "the best one"

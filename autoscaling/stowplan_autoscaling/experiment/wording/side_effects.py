@@ -56,7 +56,7 @@ def more_evictions(subject: Subject) -> SideEffect | None:
         return None
     later, count = _later_evictions(subject), counted(ceil(evictions.median), "more eviction")
     if later is not None and sum(later.values()) <= subject.baseline.metrics["evictions"].high:
-        return SideEffect(f"the change would cause about {count}", lasts=False)
+        return SideEffect(f"about {counted(ceil(evictions.median), 'pod')} would be evicted once", lasts=False)
     return SideEffect(f"the change would cause about {count} in {in_words(subject.report.duration)}")
 
 

@@ -17,7 +17,7 @@ from stowplan_autoscaling.spec.errors import some_of
 from stowplan_autoscaling.spec.measures import family_of
 
 from . import counted, money, parts, share_of
-from .effect import no_effect_clause
+from .effect import no_effect_clause, untested_setting
 from .predictions import check_prediction, failed_checks, measured_harms, prediction
 from .profiles import ONCE_REPLACED, deciding_releases, no_saving_sentences
 from .side_effects import side_effects
@@ -127,7 +127,7 @@ def _of_alternatives(report: ComparisonReport, subjects: Sequence[Subject]) -> V
             return Verdict([*sentences, parts.poor_replay(report.backtest)], outcome.badge, chosen=name)
     if any(is_open(report, subject.candidate.name) for subject in subjects):
         return outcomes_verdict(report)
-    idle = set(map(no_effect_clause, subjects))
+    idle = set(map(_untested, subjects))
     if len(idle) == 1 and (clause := idle.pop()):
         return Verdict([f"Caution: {clause}."], Outcome.CAUTION.badge, [clause])
     outcomes = outcomes_verdict(report)
@@ -180,8 +180,14 @@ def _catches(subject: Subject) -> list[str]:
     """Return the reasons for caution with a change that does no harm, the worst first."""
     clauses = [effect.clause for effect in side_effects(subject) if effect.lasts]
     if _has_run(subject.report):
-        clauses += [parts.far_off(subject.report.backtest), no_effect_clause(subject)]
+        clauses += [parts.far_off(subject.report.backtest), _untested(subject)]
     return list(filter(None, clauses))
+
+
+def _untested(subject: Subject) -> str:
+    """Return the clause for a change that no run reached, or else ""."""
+    clause = no_effect_clause(subject)
+    return f"{clause} in the simulation, so it is untested" if untested_setting(subject) else clause
 
 
 def _worst_harm(subject: Subject) -> tuple[str, list[str]]:
