@@ -128,8 +128,9 @@ def test_balancing_ignores_the_labels_that_upstream_ignores(tmp_path, label, siz
 )
 def test_findings_name_what_fills_the_nodes(tmp_path, slots, cpu, codes):
     cluster = Cluster().deployment("web", 9, cpu="100m")
-    cluster.add(workload("DaemonSet", "agent", None, cpu=cpu))
-    for node in cluster.of("Node"):
+    agent = cluster.add(workload("DaemonSet", "agent", None, cpu=cpu))
+    for number, node in enumerate(cluster.of("Node")):
+        cluster.pod(f"agent-{number}", agent["spec"]["template"], agent, node["metadata"]["name"])
         node["status"]["allocatable"] = {**node["status"]["allocatable"], "pods": slots}
     plan(tmp_path, cluster)
     assert {code for code in ("pod-limit", "daemon-share") if finding(tmp_path, code)} == codes
