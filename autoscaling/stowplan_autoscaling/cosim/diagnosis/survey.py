@@ -11,7 +11,7 @@ import msgspec
 
 from stowplan_autoscaling.cosim.run import Run
 from stowplan_autoscaling.kernel import MINUTE, SECOND
-from stowplan_autoscaling.loading.providers.unknown_nodes import unknown_node_gaps
+from stowplan_autoscaling.loading.providers.unknown_nodes import absent_node_gaps, unknown_node_gaps
 from stowplan_autoscaling.results import NullSink
 from stowplan_autoscaling.results.levels import rounded
 from stowplan_autoscaling.results.survey import SurveyedNode
@@ -43,7 +43,8 @@ def started_cluster(snapshot: LoadedSimulation, taken: int) -> Assembly:
     controllers = snapshot.spec.controllers.model_copy(update={"client_burst": _ANY_BURST})
     spec = snapshot.spec.model_copy(update={"start": taken + MINUTE, "settle": MINUTE, "controllers": controllers})
     # The loader looks for these only in a Simulation with a recording.
-    gaps = (*snapshot.gaps, *unknown_node_gaps(snapshot.objects, has_pools=bool(snapshot.pools)))
+    unknown = unknown_node_gaps(snapshot.objects, has_pools=bool(snapshot.pools))
+    gaps = (*snapshot.gaps, *unknown, *absent_node_gaps(snapshot.objects))
     settling = replace(snapshot, gaps=gaps, simulation=snapshot.simulation.model_copy(update={"spec": spec}))
     assembly = Run(settling, None, None, NullSink()).assembly
     assembly.start()
