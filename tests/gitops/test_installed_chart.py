@@ -13,6 +13,7 @@ from gitops.monitoring import MONITORING, alerts, dashboard_queries, query, scra
 from integration.kube_api import sure
 from integration.pod_cluster import pod_cluster
 from integration.scheduling_load import create_all, pod
+from integration.simulation_bench import PATIENCE
 from support.prometheus import serving
 from support.undo_records import SMALLER_REQUEST
 
@@ -46,14 +47,19 @@ def prometheus(cluster, tmp_path_factory):
         yield url
 
 
+def wait_for_run(cluster, prometheus, series):
+    """Wait for a series of a run, for as long as other tests wait for one. The operator does one run at a time."""
+    cluster.until(lambda: query(prometheus, series), f"there is {series}", PATIENCE)
+
+
 def test_an_answer_that_changes_fires_its_alert(cluster, prometheus):
     firing = 'ALERTS{alertname="StowplanAnswerChanged",alertstate="firing"}'
     cluster.kubectl("apply", "--filename", str(REPOSITORY / "examples/question/simulation.yaml"))
-    cluster.until(lambda: query(prometheus, 'stowplan_simulation_outcome{outcome="NoHarm"} == 1'), "it is harmless")
+    wait_for_run(cluster, prometheus, 'stowplan_simulation_outcome{outcome="NoHarm"} == 1')
     assert query(prometheus, firing) == []
     harmful = {"spec": {"change": {"set": ["deploy/shop/web:memoryLimit=128Mi", "deploy/shop/web:memory=128Mi"]}}}
     cluster.kubectl("patch", "sim", "cheaper", "--type=merge", "--patch", json.dumps(harmful))
-    cluster.until(lambda: query(prometheus, firing), "the alert fires")
+    wait_for_run(cluster, prometheus, firing)
     assert [(labels["simulation"], labels["outcome"]) for labels, _ in query(prometheus, firing)] == [
         ("cheaper", "Harm")
     ]
@@ -71,12 +77,11 @@ def test_every_dashboard_query_returns_data(cluster, prometheus):
     undo = yaml.safe_load((REPOSITORY / "examples/question/simulation.yaml").read_text())
     undo["metadata"]["name"], undo["spec"]["change"] = "paid", {"patches": SMALLER_REQUEST}
     cluster.kubectl("apply", "--filename", "-", stdin=json.dumps(undo))
+    wait_for_run(cluster, prometheus, 'stowplan_gate_state{profile="packer",state="Passed"} == 1')
     cluster.wait("packer", Ready="True")
-    cluster.until(lambda: query(prometheus, "stowplan_drill_status"), "the drills have run")
-    # The operator runs one Simulation at a time, so each gets its own wait.
-    harmless = 'stowplan_simulation_outcome{simulation="cheaper",outcome="NoHarm"} == 1'
-    cluster.until(lambda: query(prometheus, harmless), "the change is answered")
-    cluster.until(lambda: query(prometheus, 'stowplan_simulation_findings{simulation="paid"}'), "the undo is answered")
+    wait_for_run(cluster, prometheus, "stowplan_drill_status")
+    wait_for_run(cluster, prometheus, 'stowplan_simulation_outcome{simulation="cheaper",outcome="NoHarm"} == 1')
+    wait_for_run(cluster, prometheus, 'stowplan_simulation_findings{simulation="paid"}')
     create_all(cluster.plane, [pod("huge", "child-scheduler", cpu="1000")])
     empty = list(dashboard_queries())
     rounds = iter(range(1000))

@@ -45,12 +45,12 @@ class PodCluster:
         self.kubectl = Kubectl(plane)
         self.profiles = Profiles(self.api)
 
-    def until(self, is_so: Callable[[], bool], what: str) -> None:
+    def until(self, is_so: Callable[[], bool], what: str, patience: float = PATIENCE) -> None:
         """Wait for something. Fails with the logs of all pods."""
         started = time.monotonic()
         while not is_so():
-            if time.monotonic() > started + PATIENCE:
-                pytest.fail(f"{what}: not after {PATIENCE:.0f} s\n{self.kubelet.logs()}")
+            if time.monotonic() > started + patience:
+                pytest.fail(f"{what}: not after {patience:.0f} s\n{self.kubelet.logs()}")
             pause(started)
 
     # ---- profiles ------------------------------------------------------------------------------
