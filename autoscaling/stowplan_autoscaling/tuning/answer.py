@@ -15,7 +15,7 @@ from stowplan_autoscaling.experiment.wording.parts import backtest_sentence, is_
 from stowplan_autoscaling.inputs.keys import Key
 from stowplan_autoscaling.spec.option_terms import WRITTEN_NAME
 
-from .changes import HPA_TARGET
+from .changes import HPA_TARGET, HPA_WINDOW
 from .result import ChangeReport, ContainerAdvice, ResourceAdvice, TuningReport
 from .rules import CPU, MEMORY
 from .sentences import totals
@@ -203,7 +203,8 @@ def _autoscalers(report: TuningReport) -> Table:
     """Return a row for each autoscaler that changes, and a column for each of their changed settings."""
     edits = {row.workload: {edit.field: edit for edit in row.hpa_edits} for row in report.containers if row.hpa_edits}
     fields = list(dict.fromkeys(field for own in edits.values() for field in own))
-    titles = ["Target" if field == HPA_TARGET else capitalized(field) for field in fields]
+    own_titles = {HPA_TARGET: "Target", HPA_WINDOW: "Scale-down window"}
+    titles = [own_titles.get(field, capitalized(field)) for field in fields]
     rows = []
     for workload, own in edits.items():
         texts = [f"{own[field].before} → {own[field].after}" if field in own else "-" for field in fields]

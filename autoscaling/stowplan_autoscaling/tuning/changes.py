@@ -26,6 +26,7 @@ from .workloads import Workload
 CURRENT: Final = "current"
 TUNED: Final = "tuned"
 HPA_TARGET: Final = "HPA target"
+HPA_WINDOW: Final = "scale-down window"
 BATCH_WORKLOADS: Final = 300
 BATCH_PODS: Final = 1500
 """At its default rate limit, kube-controller-manager replaces about this much in five minutes."""
@@ -105,7 +106,7 @@ def change_of(workload: Workload, before: Setting, after: Setting) -> Change:
         hpa["minReplicas"] = after.minimum
     if differs("maxReplicas", before.maximum, after.maximum):
         hpa["maxReplicas"] = after.maximum
-    if differs("scale-down window", f"{before.window}s", f"{after.window}s"):
+    if differs(HPA_WINDOW, f"{before.window}s", f"{after.window}s"):
         hpa["behavior"] = {"scaleDown": {"stabilizationWindowSeconds": after.window}}
     if hpa and workload.scaler is not None:
         patches.append(edit_of(workload.scaler, {"spec": hpa}))
