@@ -132,7 +132,9 @@ class Rehearsal:
         stalls = [run.stalled for run in self.after if run.stalled]
         if 0 < len(stalls) < len(self.after) and not any(run.stalled for run in self.before):
             title = f"a rollout of {stalls[0]} may not finish"
-            why = (f"One stalled in {len(stalls)} of {len(self.after)} runs with the profile, and in none without it.",)
+            why: tuple[str, ...] = (
+                f"One stalled in {len(stalls)} of {len(self.after)} runs with the profile, and in none without it.",
+            )
             text = f"may stall a rollout of {stalls[0]}"
             yield Ruling(
                 candidate=candidate, kind="price", text=text, title=title, why=why, workload=stalls[0], check=RELEASES
