@@ -63,7 +63,7 @@ def test_a_placebo_gets_no_credit_for_the_restart_that_moves_pods_to_it(tmp_path
     assert "Next: keep the cluster as it is" in text
 
 
-@pytest.mark.parametrize("requests", [{}, {"memory": "300Mi"}], ids=["another object", "the restarted pods"])
+@pytest.mark.parametrize("requests", [{}, {"memory": "1100Mi"}], ids=["another object", "the restarted pods"])
 def test_a_mixed_change_gets_no_credit_for_a_restart_either(tmp_path, requests):
     cluster = sparse()
     budget = stored("PodDisruptionBudget", "c", {"selector": {"matchLabels": {"app": "c"}}, "maxUnavailable": 1})
