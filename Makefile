@@ -94,8 +94,12 @@ test-quick: bytecode ## the quick tests alone
 	@$(PYTEST) -m "$(QUICK)" $(PYTEST_ARGS)
 
 .PHONY: test-slow
-test-slow: bytecode ## the rest of CI's tests: long simulations, the browser, the real control plane and oracles
-	@$(PYTEST) -m "not (smoke or exhaustive or $(QUICK))" $(PYTEST_ARGS)
+test-slow: bytecode ## the real control plane and oracles, and every third case of the long simulations and the browser's tests
+	@$(PYTEST) -m "not (smoke or exhaustive or further_case or $(QUICK))" $(PYTEST_ARGS)
+
+.PHONY: test-slow-rest
+test-slow-rest: bytecode ## the other cases of the long simulations and the browser's tests
+	@$(PYTEST) -m "further_case and not exhaustive" $(PYTEST_ARGS)
 
 .PHONY: test-all
 test-all: bytecode ## all tests with whole sweeps and studies, then test-lower-bounds

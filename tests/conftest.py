@@ -22,6 +22,7 @@ from stowplan_autoscaling.experiment import LocalExecutor
 from stowplan_autoscaling.experiment.runner import InProcess
 from stowplan_operator.garbage import relax_collector
 from support.file_order import in_working_order
+from support.further_cases import further_cases
 from support.shared_runs import sharing
 from support.sweeps import sampled
 
@@ -188,9 +189,15 @@ def pytest_runtest_protocol(item: pytest.Item) -> Generator[None, object, object
         return (yield)
 
 
-@pytest.hookimpl(trylast=True)
-def pytest_collection_modifyitems(config: pytest.Config, items: list[pytest.Item]) -> None:
-    """Order the files of a parallel run. On an external cluster, only the tests marked any_cluster run."""
+@pytest.hookimpl(wrapper=True)
+def pytest_collection_modifyitems(config: pytest.Config, items: list[pytest.Item]) -> Generator[None, None, None]:
+    """Mark further cases before -m selects, and then order the files of a parallel run.
+
+    On an external cluster, only the tests marked any_cluster run.
+    """
+    for item in further_cases(items):
+        item.add_marker(pytest.mark.further_case)
+    yield
     if hasattr(config, "workerinput"):
         items[:] = in_working_order(items)
     if not os.environ.get("STOWPLAN_KUBECONFIG"):

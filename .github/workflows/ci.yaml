@@ -12,7 +12,7 @@ jobs:
     strategy:
       fail-fast: false
       matrix:
-        step: [lint, docs, test, test-slow, test-lower-bounds]
+        step: [lint, docs, test, test-slow, test-lower-bounds, test-slow-rest]
     runs-on: ubuntu-24.04
     timeout-minutes: 90
     steps:

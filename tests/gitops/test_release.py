@@ -56,7 +56,7 @@ def test_nothing_is_published_before_all_of_ci_has_passed():
     (called,) = read(REPOSITORY / workflow["jobs"]["ci"]["uses"])
     assert called["jobs"]["ci"]["steps"][-1]["run"] == "bash .ci/run ${{ matrix.step }}"
     (default_steps,) = re.findall(r"^default_steps=\((.*)\)$", (REPOSITORY / ".ci/run").read_text(), re.MULTILINE)
-    assert called["jobs"]["ci"]["strategy"]["matrix"]["step"] == default_steps.split()
+    assert called["jobs"]["ci"]["strategy"]["matrix"]["step"] == [*default_steps.split(), "test-slow-rest"]
 
 
 def test_ci_refuses_an_unknown_step_before_it_installs_anything():

@@ -1,0 +1,23 @@
+"""The split of the slow tests between `make test-slow` and `make test-slow-rest`."""
+
+from collections import Counter
+
+_STRIDE = 3
+_ALWAYS_WHOLE = ("rig", "oracle", "smoke")
+
+
+def further_cases(items):
+    """Return the cases of each parametrized slow test other than its first, fourth, seventh and so on.
+
+    Every test function keeps a case. Smoke tests, and tests against the real Kubernetes programs, keep all of theirs.
+    """
+    seen = Counter()
+    further = []
+    for item in items:
+        if not item.get_closest_marker("slow") or any(item.get_closest_marker(name) for name in _ALWAYS_WHOLE):
+            continue
+        function = item.nodeid.partition("[")[0]
+        if seen[function] % _STRIDE:
+            further.append(item)
+        seen[function] += 1
+    return further
