@@ -119,7 +119,7 @@ def test_fewer_but_larger_replicas_on_fixed_nodes_are_said_to_save_nothing(recor
     answer = planned(recorded, web(recorded, requests={"cpu": "1500m"}))
     assert answer["verdict"]["recommended"] == "current"
     assumptions = answer["assumptions"]
-    assert assumptions[0].startswith("proposed has fewer replicas but requests")
+    assert assumptions[0].startswith("Candidate proposed has fewer replicas but requests")
     assert "No node autoscaler is simulated, so fewer replicas do not lower the cost." in assumptions
 
 
