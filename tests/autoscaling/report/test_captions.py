@@ -12,7 +12,6 @@ from autoscaling.cosim.scenes import deployment, hpa, scene, steps, visits
 from stowplan_autoscaling.experiment import LocalExecutor, compare, plan_of, read_comparison
 from stowplan_autoscaling.experiment.comparison import COMPARISON_FILE, ComparisonReport
 from stowplan_autoscaling.report import write_report
-from stowplan_autoscaling.report.markup import text
 from support.pooled_scenes import job, pooled
 from support.simulations import write
 
@@ -67,7 +66,8 @@ def test_replicas_that_a_quota_refuses_are_stuck(tmp_path: Path) -> None:
     quota = {"apiVersion": "v1", "kind": "ResourceQuota", "metadata": metadata, "spec": {"hard": {"pods": "2"}}}
     report, page = reported(tmp_path, pooled(deployment(replicas=5), quota, duration="15m"))
     assert report.candidates[0].metrics["stuck"].median == 3
-    assert text(report.candidates[0].findings[0].message) in page
+    assert "Deployment shop/web has 3 replicas without a pod" in page
+    assert "ResourceQuota shop/few allows 2 of pods, and 5 is needed." in page
 
 
 @pytest.mark.slow
