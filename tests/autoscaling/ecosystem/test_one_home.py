@@ -118,7 +118,7 @@ def test_a_drill_knows_the_new_kind_s_traits_and_the_new_service_s_limits(made_u
     assert "Flock shop/web" in said
     assert "Deployment shop/web" not in said
     assert "after which NKS by default stops the upgrade" in said
-    assert "run at least 2 replicas" in said
+    assert "Fix Run at least 2 replicas" in said
     assert list((tmp_path / "out/patches").rglob("flock*"))
 
 
