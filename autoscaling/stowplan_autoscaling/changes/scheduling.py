@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Mapping
 from dataclasses import dataclass, replace
 from hashlib import sha256
-from typing import TYPE_CHECKING, Final, NamedTuple
+from typing import TYPE_CHECKING, Any, Final, NamedTuple
 
 from stowplan_autoscaling.cluster.admission.routing import CRITICAL_CLASSES, OPT_OUT_LABEL
 from stowplan_autoscaling.loading.applying import CHANGED
@@ -126,7 +126,9 @@ def scheduling_change(before: LoadedSimulation, after: LoadedSimulation) -> Sche
         is_released = now.kind in _RELEASED_KINDS and rolls_out(now) and name not in placeholders
         if is_released and was.dumped and template_of(was) != template_of(now):
             restarted.add(name)
-        move = Move(_profile_of(was, before), _profile_of(now, after))
+        move = Move(
+            _profile_of(template_of(was), was.namespace, before), _profile_of(template_of(now), now.namespace, after)
+        )
         is_simulated = move.old in old_names and move.new in new_names
         if not is_simulated or (move.old == move.new and move.new not in rescored):
             continue
@@ -136,6 +138,10 @@ def scheduling_change(before: LoadedSimulation, after: LoadedSimulation) -> Sche
             others.add(workload_of(now))
     if not moves:
         return None
+    old_jobs = _profiles_of_demand(before)
+    others.update(
+        name for name, new in _profiles_of_demand(after).items() if new != old_jobs.get(name) or new in rescored
+    )
     resized = {name for record in rest if "template" in record.leaf.keys for name in record.workloads}
     # A LimitRange resizes pods too, and is no record of their workloads.
     resized.update(name for name, _, _ in readmitted(before.objects, after.objects))
@@ -173,15 +179,24 @@ def _rescored_profiles(record: ChangeRecord, after: LoadedSimulation) -> set[str
     return set() if _SHARED_SCORING.isdisjoint(record.leaf.keys) else profile_names(after.scheduler)
 
 
-def _profile_of(workload: Manifest, loaded: LoadedSimulation) -> str:
+def _profiles_of_demand(loaded: LoadedSimulation) -> dict[str, str]:
+    """Return the profile of the Jobs that each entry of spec.demand creates, by their name in the results."""
+    profiles = {}
+    for entry in loaded.spec.demand:
+        if entry.jobs is not None:
+            template, namespace = at(entry.jobs.template, "spec", "template"), entry.jobs.namespace
+            profiles[f"Job {namespace}/{entry.name}"] = _profile_of(template, namespace, loaded)
+    return profiles
+
+
+def _profile_of(template: Mapping[str, Any], namespace: str, loaded: LoadedSimulation) -> str:
     """Return the schedulerName that a workload's next pod has after admission."""
-    template = template_of(workload)
     name = scheduler_name(template)
     is_critical = at(template, "spec").get("priorityClassName") in CRITICAL_CLASSES
     has_opted_out = at(template, "metadata", "labels").get(OPT_OUT_LABEL) == "false"
     if name != DEFAULT_SCHEDULER_NAME or is_critical or has_opted_out:
         return name
-    return loaded.routes.get(workload.namespace, name)
+    return loaded.routes.get(namespace, name)
 
 
 def _with_missing_profiles(

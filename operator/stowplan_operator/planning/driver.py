@@ -298,7 +298,7 @@ class _Driver:
                 only=question.only,
                 most_seeds=0 if question.needs_more_seeds else question.seeds or MOST_SEEDS,
             )
-        if question.quick:
+        if question.quick and not question.always_rehearses:
             loaded = replace(loaded, release_rehearsals="none")
         if question.check_plan is not None:
             question.check_plan(loaded)
