@@ -17,7 +17,6 @@ from stowplan_autoscaling.spec.option_terms import gap_worded_for
 from stowplan_autoscaling.spec.recording import Gap, RecordingSpec
 
 from .misfits import Runs, could_change_verdict, missed_peaks
-from .unplaced import fault_behind
 from .wait_backtest import wait_gap
 from .wording import percent
 
@@ -60,6 +59,8 @@ def coverage_of(
     from stowplan_autoscaling.changes.other_controllers import copy_gaps, pause_gaps
     from stowplan_autoscaling.loading.limits import limit_gaps
     from stowplan_autoscaling.loading.pools.startup_taints import startup_taint_gaps
+
+    from .unplaced import fault_behind
 
     recording, frozen = plan.first.spec.recording or RecordingSpec(), plan.first.frozen
     common = common_gaps(plan.first)
