@@ -52,8 +52,8 @@ def test_a_series_with_anything_unusual_goes_to_the_general_reader(rows):
 
 @pytest.mark.slow
 def test_further_seeds_fill_the_cores_and_leave_the_same_folder(tmp_path, monkeypatch):
-    def decided_after_three(plan, *arguments):
-        return replace(report_of(plan, *arguments), needs_more_seeds=len(plan.seeds) < 3)
+    def decided_after_three(plan, *arguments, **options):
+        return replace(report_of(plan, *arguments, **options), needs_more_seeds=len(plan.seeds) < 3)
 
     monkeypatch.setattr(comparing, "report_of", decided_after_three)
     plan = plan_of(written(tmp_path), seeds=1, most_seeds=8, duration=60 * 10**9)
