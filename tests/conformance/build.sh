@@ -34,7 +34,8 @@ out=$build/bin
 export CGO_ENABLED=0
 # The compiler spends much of its time collecting garbage. This does not change what is built.
 export GOGC=${GOGC:-300} GOMEMLIMIT=${GOMEMLIMIT:-3GiB}
-flags=(-trimpath -buildvcs=false -mod=readonly -ldflags "-s -w")
+# The linker drops the debug information, so the compiler need not make it.
+flags=(-trimpath -gcflags all=-dwarf=false -buildvcs=false -mod=readonly -ldflags "-s -w")
 
 module_of() {
     case $1 in
@@ -56,7 +57,7 @@ install_module() {
     if [ ! -x "$file" ]; then
         require_go "$root/tests/integration/rig"
         echo "build.sh: building $name $version (a minute or two the first time)" >&2
-        (cd "$scratch" && GOBIN=$scratch go install -trimpath -ldflags "-s -w" "$package@$version") || exit 1
+        (cd "$scratch" && GOBIN=$scratch go install -trimpath -gcflags all=-dwarf=false -ldflags "-s -w" "$package@$version") || exit 1
         cp "$scratch/$name" "$file.new.$$"
         mv -f "$file.new.$$" "$file"
     fi

@@ -16,6 +16,7 @@ out=${STOWPLAN_BUILD:-${XDG_CACHE_HOME:-$HOME/.cache}/stowplan}/bin
 # Karpenter asks for the newer Go of the two; one toolchain for both shares what is compiled. Go fetches it as a module.
 export GOTOOLCHAIN=${STOWPLAN_LIVE_GO:-go1.27.3+auto}
 export CGO_ENABLED=0
+export GOGC=${GOGC:-300} GOMEMLIMIT=${GOMEMLIMIT:-3GiB}
 
 # The version is part of the file's name: another one is another program.
 target_of() {
@@ -70,7 +71,7 @@ for name in "$@"; do
         [ "$name" != karpenter ] || copy_definitions "$version"
         [ "$name" != cluster-api ] || copy_config
         echo "build.sh: building $name $version (minutes the first time)" >&2
-        GOBIN=$scratch/bin go install -trimpath -ldflags "-s -w" "$package@$version" || exit 1
+        GOBIN=$scratch/bin go install -trimpath -gcflags all=-dwarf=false -ldflags "-s -w" "$package@$version" || exit 1
         # It is the only program there. A rename keeps one that runs right now whole.
         cp "$scratch"/bin/* "$file.new.$$"
         mv -f "$file.new.$$" "$file"
