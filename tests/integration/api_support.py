@@ -57,6 +57,22 @@ async def create_pod(client: ApiClient, namespace: str, name: str, **spec: Any) 
     return f"{namespace}/{name}", reply.sure().json()["metadata"]["uid"]
 
 
+async def until_binding_is_cached(client, key):
+    """Wait until the API server's watch cache has a pod's node, which a test of its grace period needs.
+
+    The server first tries a deletion on the cached pod. If that has no node yet, the grace period becomes zero, and
+    stays so when the server tries again with the stored pod.
+    """
+    namespace, _, name = key.partition("/")
+    from_cache = Call("GET", PODS.path(name, namespace), query=(("resourceVersion", "0"),))
+
+    async def has_node():
+        reply = await client.call(from_cache)
+        return reply.is_success and "nodeName" in reply.json()["spec"]
+
+    await until(has_node, f"the binding of {key} in the watch cache")
+
+
 async def until(is_so: Callable[[], bool | Awaitable[bool]], what: str = "") -> None:
     """Wait until it is so; fails after `PATIENCE`."""
     deadline = time.monotonic() + PATIENCE

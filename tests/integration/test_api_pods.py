@@ -8,7 +8,7 @@ from contextlib import closing
 import pytest
 from msgspec.structs import replace
 
-from integration.api_support import create_pod, new_namespace, run, until
+from integration.api_support import create_pod, new_namespace, run, until, until_binding_is_cached
 from integration.control_plane import ControlPlane
 from integration.kube_api import sure
 from integration.versions import minor_version
@@ -182,6 +182,7 @@ def test_only_the_pod_with_that_uid_is_deleted(control_plane: ControlPlane) -> N
         key, uid = await create_pod(client, namespace, "a", terminationGracePeriodSeconds=7)
         assert (await pods.delete(client, key, "another")).status == 409
         (await pods.bind(client, key, uid, "n1")).sure()
+        await until_binding_is_cached(client, key)
         assert (await pods.delete(client, key, uid)).status == 200
         pod = await pod_of(client, key)
         assert (pod.is_terminating, pod.metadata.deletion_grace_period_seconds) == (True, 7)

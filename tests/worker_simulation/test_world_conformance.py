@@ -15,7 +15,7 @@ from typing import Any, Protocol
 import pytest
 from msgspec.structs import replace
 
-from integration.api_support import PATIENCE, create_pod, new_namespace, run
+from integration.api_support import PATIENCE, create_pod, new_namespace, run, until_binding_is_cached
 from integration.control_plane import ControlPlane
 from stowplan_operator.api import pods as real_pods
 from stowplan_operator.api.call import MERGE_PATCH, Call, encode
@@ -120,7 +120,10 @@ class Real:
         (await self._client.call(call)).sure()
 
     async def bind(self, name: str, uid: str, node: str) -> Any:
-        reply = await real_pods.bind(self._client, f"{self._namespace}/{name}", uid, node)
+        key = f"{self._namespace}/{name}"
+        reply = await real_pods.bind(self._client, key, uid, node)
+        if reply.is_success:
+            await until_binding_is_cached(self._client, key)
         return telling(reply.status, reply.message)
 
     async def patch(self, name: str, uid: str, condition: PodCondition | None, nominated: str | None) -> Any:
