@@ -16,6 +16,7 @@ from stowplan_autoscaling.inputs.keys import Key
 from stowplan_autoscaling.loading.downward import READS
 from stowplan_autoscaling.loading.dump_time import snapshot_seconds
 from stowplan_autoscaling.loading.heaps import HEAPS
+from stowplan_autoscaling.loading.pools.supply_faults import with_autoscaler_health
 from stowplan_autoscaling.loading.running_schedulers import snapshot_data, with_snapshot_data
 
 from .output import timestamp
@@ -52,9 +53,10 @@ def rewound(
     names = {key_of(each).name for each in nodes}
     lost = {key_of(each).name for each in objects if each["kind"] == "Node"} - names
     later = {key_of(each) for each in objects if each["kind"] == "Job" and created_at(each) >= start}
+    taken = snapshot_seconds(objects)
     kept = [
         each
-        for each in objects
+        for each in with_autoscaler_health(objects, taken)
         if each["kind"] != "Node" and key_of(each) not in later and controller_key(each) not in later
         if not (each["kind"] == "Pod" and dig(each, "spec", "nodeName") in lost)
         if not (each["kind"] == "NodeClaim" and dig(each, "status", "nodeName") not in names)
@@ -77,7 +79,7 @@ def rewound(
         *(_node_before(each, start) for each in nodes),
         *(_before(each, counts, start - settle) for each in kept if key_of(each) not in surplus),
     ]
-    if TAKEN_AT in snapshot_data(objects) or (taken := snapshot_seconds(objects)) is None:
+    if TAKEN_AT in snapshot_data(objects) or taken is None:
         return first
     # The nodes' heartbeats no longer date the dump, and the age of a pool's fault counts from that date.
     return with_snapshot_data(first, {TAKEN_AT: timestamp(taken)})

@@ -171,6 +171,22 @@ def test_a_fault_that_began_within_the_history_counts(tmp_path, cluster, causes)
     assert [fault.cause for fault in faults] == causes
 
 
+@pytest.mark.parametrize(("crashed", "on_young_node", "causes"), [(2, 2, ["autoscaler-down"]), (1, 1, []), (0, 2, [])])
+def test_an_autoscaler_is_judged_by_all_its_pods_if_their_node_is_younger_than_the_history(
+    tmp_path, crashed, on_young_node, causes
+):
+    cluster = with_karpenter(crashed=crashed)
+    old, young = cluster.of("Node")
+    pods = [pod for pod in cluster.of("Pod") if pod["metadata"]["name"].startswith("karpenter")]
+    for place, pod in enumerate(reversed(pods)):
+        pod["spec"] = pod["spec"] | {"nodeName": (young if place < on_young_node else old)["metadata"]["name"]}
+    start = int(datetime.fromisoformat(ago(60)).timestamp())
+    at_start = Cluster(0)
+    at_start.items = rewound(cluster.items, [old], {}, Owners(cluster.items, NO_HISTORY), start, 0)
+    faults = plan_of(at_start.write(tmp_path, recording={}, candidates=[{"name": "current"}])).first.supply_faults
+    assert [fault.cause for fault in faults] == causes
+
+
 @pytest.mark.parametrize("recorded_nodes", [(2, 2), (1, 2)], ids=["steady", "grown"])
 @pytest.mark.parametrize("ready", ["False", "True"])
 def test_a_rollout_gets_no_node_of_a_broken_pool_whatever_the_history_shows(tmp_path, ready, recorded_nodes):

@@ -5,7 +5,7 @@ Runs, drills and the findings about today all ask `supply_faults`, so that they 
 
 from __future__ import annotations
 
-from collections.abc import Iterator, Sequence
+from collections.abc import Iterable, Iterator, Sequence
 from typing import Final, Literal, NamedTuple
 
 from stowplan_autoscaling.ecosystem.clouds.aws import AUTO_MODE_CLASS
@@ -26,6 +26,8 @@ _LASTING: Final = 600
 """A state that has lasted this many seconds is no longer a start, a rollout or one failed attempt."""
 _STATUS_FLAGS: Final = ("--write-status-configmap", "--status-config-map-name")
 """With one of these, a working Cluster Autoscaler may leave an old status behind."""
+_IS_DOWN: Final = "stowplan.io/is-down"
+"""The key in the status of a node autoscaler's Deployment that `with_autoscaler_health` writes."""
 _CLAUSES: Final = {
     "pool": "{subject} is not ready",
     "pool-unregistered": "the new nodes of {subject} do not register",
@@ -67,6 +69,21 @@ def supply_faults(dumped: Sequence[Manifest], settings: ClusterSettings, now: fl
     return [*supply.karpenter_faults(), *supply.cluster_autoscaler_faults(), *supply.pool_faults()]
 
 
+def with_autoscaler_health(objects: Sequence[Object], now: float | None) -> list[Object]:
+    """Return a snapshot in which each node autoscaler's status says whether it is down.
+
+    A replay begins without the pods of younger nodes, so it could not tell that from the pods.
+    """
+    pods = [value for value in objects if value["kind"] == "Pod"]
+    stated = []
+    for value in objects:
+        if node_autoscaler_in(value):
+            stated.append({**value, "status": {**at(value, "status"), _IS_DOWN: _is_down(value, pods, now)}})
+        else:
+            stated.append(value)
+    return stated
+
+
 class _Supply:
     def __init__(self, dumped: Sequence[Manifest], settings: ClusterSettings, now: float | None) -> None:
         self._dumped, self._settings, self._now = dumped, settings, now
@@ -87,9 +104,9 @@ class _Supply:
             ready, registered = (condition_of(pool.value, name) for name in ("Ready", "NodeRegistrationHealthy"))
             names = frozenset({pool.name})
             # Karpenter also skips a pool whose readiness is Unknown. For registration, that is the state of a new pool.
-            if str(ready.get("status", "True")) != "True" and self._has_lasted(ready):
+            if str(ready.get("status", "True")) != "True" and _has_lasted(ready, self._now):
                 yield SupplyFault("pool", pool.described, names, self._age(ready))
-            elif str(registered.get("status")) == "False" and self._has_lasted(registered):
+            elif str(registered.get("status")) == "False" and _has_lasted(registered, self._now):
                 yield SupplyFault("pool-unregistered", pool.described, names, self._age(registered))
 
     def karpenter_faults(self) -> Iterator[SupplyFault]:
@@ -105,10 +122,9 @@ class _Supply:
         health, failing = health_of(status), failing_groups(status)
         silence = self._now - health.written_at if self._now and health.written_at else 0
         is_silent = silence >= _LASTING and not any(map(_may_write_elsewhere, self._autoscalers))
+        wants_pods = any(_wants_pods(autoscaler.value) for autoscaler in self._autoscalers)
         # Where the status is fresh, another autoscaler than a Deployment without replicas writes it.
-        is_replaced = (
-            health.written_at is not None and silence < _LASTING and not any(map(_wants_pods, self._autoscalers))
-        )
+        is_replaced = health.written_at is not None and silence < _LASTING and not wants_pods
         is_down = self._are_down(self._autoscalers) and not is_replaced
         # A cluster that has moved to Karpenter keeps the last status, and often the Deployment.
         if self._karpenter_pools or not (is_down or is_silent or health.is_halted or failing):
@@ -129,42 +145,49 @@ class _Supply:
                     yield SupplyFault("backoff", f"node group {name}", frozenset({name}))
 
     def _are_down(self, deployments: Sequence[Manifest]) -> bool:
-        return bool(deployments) and all(map(self._is_down, deployments))
-
-    def _is_down(self, deployment: Manifest) -> bool:
-        if not _wants_pods(deployment):
-            return True
-        selector = at(deployment.value, "spec", "selector", "matchLabels").items()
-        pods = [
-            pod.value
-            for pod in self._dumped
-            if pod.kind == "Pod" and pod.namespace == deployment.namespace
-            if selector and selector <= at(pod.value, "metadata", "labels").items()
-            if dig(pod.value, "status", "phase") in ("Pending", "Running")
-        ]
-        if pods:
-            return all(map(self._is_broken, pods))
-        available = condition_of(deployment.value, "Available")
-        return str(available.get("status")) == "False" and self._has_lasted(available)
-
-    def _is_broken(self, pod: Object) -> bool:
-        # A pod without a node has no condition Ready yet.
-        ready = condition_of(pod, "Ready") or condition_of(pod, "PodScheduled")
-        is_unready = str(ready.get("status", "True")) != "True"
-        return container_failure(pod) is not None or (is_unready and self._has_lasted(ready))
-
-    def _has_lasted(self, condition: Object) -> bool:
-        """Return whether a condition is that old. One of unknown age counts as lasting."""
-        begin = seconds_of(condition.get("lastTransitionTime"))
-        return self._now is None or begin is None or self._now - begin >= _LASTING
+        pods = [found.value for found in self._dumped if found.kind == "Pod"]
+        return bool(deployments) and all(_is_down(deployment.value, pods, self._now) for deployment in deployments)
 
     def _age(self, condition: Object) -> float:
         begin = seconds_of(condition.get("lastTransitionTime"))
         return 0 if self._now is None or begin is None else self._now - begin
 
 
-def _wants_pods(deployment: Manifest) -> bool:
-    return at(deployment.value, "spec").get("replicas") != 0
+def _is_down(deployment: Object, pods: Iterable[Object], now: float | None) -> bool:
+    """Return whether none of a Deployment's replicas works. `pods` are those of the whole cluster."""
+    if (stated := dig(deployment, "status", _IS_DOWN)) is not None:
+        return bool(stated)
+    if not _wants_pods(deployment):
+        return True
+    selector = at(deployment, "spec", "selector", "matchLabels").items()
+    own = [
+        pod
+        for pod in pods
+        if dig(pod, "metadata", "namespace") == dig(deployment, "metadata", "namespace")
+        if selector and selector <= at(pod, "metadata", "labels").items()
+        if dig(pod, "status", "phase") in ("Pending", "Running")
+    ]
+    if own:
+        return all(_is_broken(pod, now) for pod in own)
+    available = condition_of(deployment, "Available")
+    return str(available.get("status")) == "False" and _has_lasted(available, now)
+
+
+def _is_broken(pod: Object, now: float | None) -> bool:
+    # A pod without a node has no condition Ready yet.
+    ready = condition_of(pod, "Ready") or condition_of(pod, "PodScheduled")
+    is_unready = str(ready.get("status", "True")) != "True"
+    return container_failure(pod) is not None or (is_unready and _has_lasted(ready, now))
+
+
+def _has_lasted(condition: Object, now: float | None) -> bool:
+    """Return whether a condition is ten minutes old. One of unknown age counts as lasting."""
+    begin = seconds_of(condition.get("lastTransitionTime"))
+    return now is None or begin is None or now - begin >= _LASTING
+
+
+def _wants_pods(deployment: Object) -> bool:
+    return at(deployment, "spec").get("replicas") != 0
 
 
 def _may_write_elsewhere(autoscaler: Manifest) -> bool:
