@@ -28,7 +28,7 @@ from stowplan_autoscaling.results.review import (
     RolloutCourse,
     StaticFinding,
 )
-from stowplan_autoscaling.spec.gaps import new_gap
+from stowplan_autoscaling.spec.gaps import missing_node_gap, new_gap
 from stowplan_autoscaling.spec.recording import Gap
 from stowplan_scheduler.objects import Affinity, claim_keys
 from stowplan_scheduler.resources import pod_requests
@@ -175,7 +175,7 @@ def rollout_findings(
             is_broken = any(source.code == "scale-up-fails" for source in sources)
             if is_new_hang or (holdup.hangs and is_broken and _starts_rollout(before, after, name)):
                 reason = f"the next rollout of {name} needs another node, and {sources[0].reason}"
-                findings.gaps.append(new_gap("node-not-simulated", reason, remedy=sources[0].remedy, workloads=[name]))
+                findings.gaps.append(missing_node_gap(reason, [name], sources[0]))
         elif is_new_hang:
             findings.hanging.append(_finding(after, name, holdup))
         elif was is None and name in before.workloads and name not in placeholders:

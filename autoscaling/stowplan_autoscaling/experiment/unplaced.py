@@ -14,7 +14,7 @@ from stowplan_autoscaling.results.findings.causes.traits import Trait
 from stowplan_autoscaling.results.findings.wording import has_trait
 from stowplan_autoscaling.results.survey import read_symptoms
 from stowplan_autoscaling.spec.errors import some_of
-from stowplan_autoscaling.spec.gaps import new_gap
+from stowplan_autoscaling.spec.gaps import SupplyGap, caused_by, missing_node_gap, new_gap
 from stowplan_autoscaling.spec.recording import Gap
 
 from .comparison import Finding
@@ -77,7 +77,7 @@ def _growth_gaps(plan: Plan, candidate: str, change: Changes, runs: Mapping[Cell
             reason = f"nothing would carry out the change, since {fault.clause}"
         else:
             continue
-        yield new_gap("scale-up-fails", reason, remedy=fault.remedy, bears_on="Always")
+        yield caused_by(fault.subject, new_gap("scale-up-fails", reason, remedy=fault.remedy, bears_on="Always"))
 
 
 def _least_nodes(pool: Pool) -> int:
@@ -86,19 +86,19 @@ def _least_nodes(pool: Pool) -> int:
 
 def fault_behind(gap: Gap, plan: Plan) -> Finding | None:
     """Return the finding about today that a gap gives as its cause, if that is a broken pool or autoscaler."""
-    subjects = {fault.subject for fault in plan.first.supply_faults if gap.reason.endswith(fault.clause)}
-    symptoms = read_symptoms(plan.whole.source) if subjects else ()
-    for symptom in symptoms:
-        if subjects.intersection(symptom.objects):
+    if not isinstance(gap, SupplyGap):
+        return None
+    for symptom in read_symptoms(plan.whole.source):
+        if gap.subject in symptom.objects:
             return with_quotes([Finding(**asdict(symptom), text=sentence(symptom), seeds=plan.seeds)], plan)[0]
     return None
 
 
 def unplaced_gap(workloads: Sequence[str], provider: Gap) -> Gap:
     """Return the gap for workloads that lack a node. `provider` is the gap that says who may create one."""
-    if provider.code == "scale-up-fails":
+    if isinstance(provider, SupplyGap):
         reason = f"{some_of(workloads, 2)} would need new nodes, and {provider.reason}"
-        return new_gap("node-not-simulated", reason, remedy=provider.remedy, workloads=workloads)
+        return missing_node_gap(reason, workloads, provider)
     reason = f"no simulated node or pool takes all pods of {some_of(workloads, 2)}, and {provider.reason}"
     return new_gap("node-not-simulated", reason, workloads=workloads)
 

@@ -18,6 +18,23 @@ NODES: Final[Scope] = {CLUSTER: ("Any", "Nodes")}
 """The scope of a question about the nodes, and about no particular workload."""
 
 
+class SupplyGap(Gap):
+    """A gap that a broken pool or node autoscaler causes. `subject` names it, as in "NodePool default"."""
+
+    subject: str
+
+
+def caused_by(subject: str, gap: Gap) -> SupplyGap:
+    """Return a gap with the broken object that causes it."""
+    return SupplyGap(**dict(gap), subject=subject)
+
+
+def missing_node_gap(reason: str, workloads: Iterable[str], source: Gap) -> Gap:
+    """Return the gap for workloads that need a node, with the remedy and the cause of the gap of its `source`."""
+    gap = new_gap("node-not-simulated", reason, remedy=source.remedy, workloads=workloads)
+    return caused_by(source.subject, gap) if isinstance(source, SupplyGap) else gap
+
+
 def new_gap(
     code: str, reason: str, *, remedy: str | None = None, workloads: Iterable[str] = (), bears_on: BearsOn | None = None
 ) -> Gap:

@@ -12,7 +12,7 @@ from stowplan_autoscaling.loading.checks.pool_use import pod_of, problem_of
 from stowplan_autoscaling.loading.dump_time import snapshot_seconds
 from stowplan_autoscaling.loading.owners import at, owner_of, template_of
 from stowplan_autoscaling.loading.recording import NODES
-from stowplan_autoscaling.spec.gaps import new_gap
+from stowplan_autoscaling.spec.gaps import caused_by, new_gap
 from stowplan_autoscaling.spec.node_pools import StockOut
 
 from .supply_faults import SupplyFault, supply_faults
@@ -55,7 +55,8 @@ def failing_pool_gaps(
         failing = [pool for pool in pools if pool.name in fault.pools]
         workloads = sorted(name for name, pod in pods.items() if not all(problem_of(pod, pool) for pool in failing))
         if workloads:
-            yield new_gap("scale-up-fails", fault.clause, remedy=fault.remedy, workloads=workloads)
+            gap = new_gap("scale-up-fails", fault.clause, remedy=fault.remedy, workloads=workloads)
+            yield caused_by(fault.subject, gap)
 
 
 def held_pools(loaded: LoadedSimulation) -> frozenset[str]:
