@@ -24,6 +24,7 @@ from stowplan_autoscaling.answers.clauses import sentence
 from stowplan_autoscaling.answers.durations import seconds
 from stowplan_autoscaling.ecosystem.real_names import RealNames
 from stowplan_autoscaling.experiment.judging.fault_rules import SEVERITY
+from stowplan_autoscaling.experiment.wording import counted
 from stowplan_autoscaling.experiment.wording.harm_cards import gap_card
 from stowplan_autoscaling.spec.option_terms import WRITTEN_NAME
 
@@ -81,12 +82,14 @@ def _next_step(report: DrillReport, asked: Asked) -> Paragraph:
     text, words = "", []
     if not report.baseline:
         if folders:
-            text = "Next: check that the fixes work together, and then apply their patches."
+            text = f"Next: simulate the drills again with the patches in {folders[0]}. If they pass, apply the patches."
             words = ["stowplan", "drill", *asked.kinds, *asked.plan_options, *asked.options, "--patch", folders[0]]
         elif set(report.statuses()) - {"not applicable"} == {"passed"} and not report.is_interrupted:
             text = "Next: nothing needs a fix."
             if any(drill.waiting_pods for drill in report.drills):
                 text = "Next: check that your cloud quota has room for a new node. The drills assume that."
+        elif not {"failed", "degraded"}.isdisjoint(report.statuses()):
+            text = "Next: accept the risk, or remove the cause of finding 1 and drill again."
     elif "harm" in report.statuses():
         text = "Next: do not apply it."
         if folders:
@@ -165,7 +168,7 @@ def _time_to_normal(drill: DrillResult) -> str:
     if any(harm.missing for harm in drill.harms):
         return "never"
     if drill.weakened:
-        return "not fully"
+        return f"{counted(sum(harm.missing for harm in drill.weakened), 'spare pod')} lost"
     if any(found.code in {"upgrade-blocked", "upgrade-timed-out"} for found in drill.findings):
         return "never"
     length = drill.recovery_seconds if drill.duration_seconds is None else drill.duration_seconds

@@ -5,6 +5,7 @@ from __future__ import annotations
 from collections import defaultdict
 from collections.abc import Sequence
 from dataclasses import replace
+from typing import Final
 
 from stowplan_autoscaling.answers.blocks import FindingCard, LabelledLine
 from stowplan_autoscaling.answers.clauses import sentence
@@ -20,6 +21,7 @@ from stowplan_autoscaling.spec.errors import some_of
 from .result import DrillReport, DrillResult, Fix
 
 _Seen = tuple[DrillResult, Finding]
+_MOST_FIXES: Final = 2
 
 
 def harm_cards(report: DrillReport) -> tuple[list[FindingCard], list[FindingCard]]:
@@ -41,7 +43,11 @@ def harm_cards(report: DrillReport) -> tuple[list[FindingCard], list[FindingCard
                 if fix.text and _is_for(fix, found):
                     actions.setdefault(fix.text, _action(drill, fix, same[0][1]))
         card = _card(same, has_several=has_several)
-        own = [replace(card, lines=[*card.lines, action]) for action in actions.values()] or [card]
+        steps = list(actions.values())
+        # The title names two objects, which may need different fixes.
+        count = min(len(same[0][1].objects), _MOST_FIXES) or 1
+        own = [replace(card, lines=[*card.lines, *steps[:count]])]
+        own += [replace(card, lines=[*card.lines, step]) for step in steps[count:]]
         if not _is_only_a_limit(same):
             cards.append(own.pop(0))
         further += own
@@ -118,7 +124,7 @@ def _action(drill: DrillResult, fix: Fix, found: Finding) -> LabelledLine:
         others = " and its other fixes" if len(drill.fixes) > 1 else ""
         return LabelledLine("Fix", f'{text} The drill "{drill.title}" passes with that{others}.')
     if fix.has_failed:
-        return LabelledLine("Tried", f"{text} That did not help. {sentence(fix.why_not)}")
+        return LabelledLine("", f"This edit was simulated, and did not help: {text} {sentence(fix.why_not)}")
     if fix.change:
         return LabelledLine("Try", f"{text} {sentence(fix.why_not or 'it was not run')}")
     return LabelledLine("By hand", text)

@@ -48,7 +48,7 @@ def _verdict(report: DrillReport) -> list[str]:
     drills = [drill for drill in report.drills if drill.status != "not applicable"]
     subject = some_of(report.only, 2) if report.only else "the cluster"
     if not drills:
-        return ["no drill applies to this cluster"]
+        return ["no drill applies to this cluster", *(drill.summary for drill in report.drills[:1])]
     failed, degraded, unknown = (
         [drill for drill in drills if drill.status == status] for status in ("failed", "degraded", "not evaluated")
     )
@@ -58,6 +58,8 @@ def _verdict(report: DrillReport) -> list[str]:
         return [f"{subject} {still}fails {_share(failed, drills)}", _damage(_worst(failed))]
     if degraded:
         damage = "" if report.baseline else _damage(_worst(degraded))
+        if damage and len(drills) == 1:
+            return [damage, f"{subject} is degraded for a time"]
         if damage:
             return [damage, f"{subject} is degraded for a time in {len(degraded)} of {counted(len(drills), 'drill')}"]
         return [f"{subject} is {still}degraded for a time in {_share(degraded, drills)}"]

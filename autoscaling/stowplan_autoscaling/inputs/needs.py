@@ -64,14 +64,14 @@ class Need(msgspec.Struct, frozen=True, kw_only=True, rename="camel"):
         if self.peers:
             parts.append(f"counted over {len(self.peers)} workloads")
         if self.singleton == "strategy":
-            parts.append("its update strategy allows no second replica")
+            parts.append("and its update strategy allows no second replica")
         elif self.singleton == "disk":
-            parts.append("its ReadWriteOnce volume allows no second replica")
+            parts.append("and its ReadWriteOnce volume allows no second replica")
         if self.unhealthy:
             parts.append(f"{self.unhealthy} unhealthy in the snapshot")
         if self.manager:
             parts.append(f"managed by {self.operator or self.manager}")
-        return "; ".join(parts)
+        return ", ".join(parts)
 
 
 ONE_POD: Final = Need()
