@@ -151,7 +151,11 @@ def _next_step(report: TuningReport, command: str) -> Paragraph:
     if not command:
         return Paragraph("")
     command += " --quick --merge-into PATH" if report.is_quick else " --merge-into PATH"
-    return Paragraph("Next: write the advice into your manifests or Helm values.", is_apart=True, command=command)
+    return Paragraph(
+        "Next: write the advice into PATH, your folder of manifests or your Helm values file.",
+        is_apart=True,
+        command=command,
+    )
 
 
 def _repair(report: TuningReport, change: ChangeReport) -> str:

@@ -129,7 +129,8 @@ def _changed_requests(report: TuningReport) -> Iterator[str]:
         if new and not old:
             yield f"adds {resource} requests"
         elif abs(new - old) > _NOTICEABLE * old:
-            yield f"{'raises' if new > old else 'lowers'} total {resource} requests by {share_of(new / old - 1)}"
+            verb = "raises" if new > old else "lowers"
+            yield f"{verb} the cluster's {resource} requests by {share_of(new / old - 1)}"
 
 
 def _cost_basis(cost: Cost) -> str:
@@ -269,7 +270,10 @@ def usage_caveats(
             yield f"There is less than a week of history of {some_of(young)}. A weekly peak may be missing."
     cut = [name for name in replica_ratios if is_worthwhile(subjects[name].sizing) or subjects[name].has_grid]
     if lookback and (unknown := [Key.parse(name).path for name in cut if not subjects[name].use.shows_changes]):
-        yield f"It is not known when the settings of {some_of(unknown, 2)} last changed. Give new ones a week."
+        yield (
+            f"It is not known when the settings of {some_of(unknown, 2)} last changed. "
+            "Lower them only if that was over a week ago."
+        )
     pods = Demanded(loaded).pods
     if uneven := [name for name in subjects if pods[name].skew >= _UNEVEN]:
         yield f"One pod of {some_of(uneven)} gets far more than its share of the load. Even balancing would free more."

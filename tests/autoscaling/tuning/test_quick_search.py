@@ -55,7 +55,7 @@ def test_without_a_price_the_headline_follows_the_total_requests(tmp_path):
     before, after = report.totals
     assert after.cpu < before.cpu
     assert after.memory > 2 * before.memory
-    totals = r"lowers total CPU requests by \d+%, raises total memory requests by \d+%"
+    totals = r"lowers the cluster's CPU requests by \d+%, raises the cluster's memory requests by \d+%"
     pattern = rf"This advice {totals}, and repairs one workload\."
     assert re.fullmatch(pattern, report.headline)
 
