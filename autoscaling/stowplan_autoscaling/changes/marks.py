@@ -28,7 +28,7 @@ _OF_PODS: Final = re.compile(r"spec\.(jobTemplate\.spec\.|jobTargetRef\.)?templa
 
 
 def mark_record(record: ChangeRecord, use: Use, around: Surroundings) -> ChangeRecord | None:
-    """Return the record of a label or an annotation that somebody reads, and None for any other field.
+    """Return the record of a label or an annotation that a webhook or a cloud reads, and None for any other field.
 
     `use` is what the rules of its kind say.
     """

@@ -45,7 +45,7 @@ from stowplan_autoscaling.loading.typed import typed_object
 from stowplan_autoscaling.results.findings.causes.admission import quota_evidence, refusal_evidence
 from stowplan_autoscaling.results.findings.causes.constraint import Constraint, Evidence, Shortfall
 from stowplan_autoscaling.results.findings.edits import Fixes
-from stowplan_autoscaling.results.findings.wording import kept_by, reason_clauses
+from stowplan_autoscaling.results.findings.wording import kept_because, reason_clauses
 from stowplan_autoscaling.results.report import Finding
 from stowplan_autoscaling.results.review import StaticFinding
 from stowplan_autoscaling.supply.pools import HOSTNAME_LABEL, node_of
@@ -229,7 +229,7 @@ class _Checks:
         why: list[str] = []
         if found := failure.found:
             cause, fixed = str(found.evidence.get("reason", found.cause)), self._fixes.added_to(found)
-            why = reason_clauses(found.evidence) if found.evidence else [kept_by(found.cause, found.objects, "")]
+            why = reason_clauses(found.evidence) if found.evidence else [kept_because(found.cause, found.objects, "")]
         elif constraint := self._trial.placement.why_pending(name, self._pods[name]):
             cause, fixed = constraint.rule, self._trial.fix_for(name, constraint.evidence, self._pods[name])
             why = reason_clauses(constraint.evidence)

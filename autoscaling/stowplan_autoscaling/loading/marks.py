@@ -1,4 +1,4 @@
-"""Tell which labels and annotations of a namespace or a pod somebody reads when a pod is created."""
+"""Tell which labels and annotations of a namespace or a pod a webhook or a cloud reads for a new pod."""
 
 from __future__ import annotations
 

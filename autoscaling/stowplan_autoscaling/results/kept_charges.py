@@ -36,6 +36,8 @@ class _Charge:
     involved: set[str] = field(default_factory=set)
     shared: int = 0
     """This many of `nodes` have another cause too."""
+    alone: dict[str, float] = field(default_factory=dict)
+    """The monthly amount of each node that only this cause keeps."""
 
 
 class KeptCharges:
@@ -53,6 +55,8 @@ class KeptCharges:
             causes = Counter(blocker.cause for blocker in node.blockers)
             for cause in causes:
                 nodes[cause].append(node.name)
+                if len(causes) == 1:
+                    self._charges[cause].alone[node.name] = node.monthly
             for blocker in node.blockers:
                 charge = self._charges[blocker.cause]
                 charge.monthly[blocker.object] += node.monthly / len(causes) / causes[blocker.cause]
@@ -69,19 +73,17 @@ class KeptCharges:
         """Yield one finding per cause. `prices` gives the currency, and only `real` nodes are named."""
         for cause, charge in self._charges.items():
             objects, detail = _named(charge)
-            cost = replace(prices, monthly=sum(charge.monthly.values()) / self._checks)
-            names = some_of(charge.nodes) if all(name in real for name in charge.nodes) else ""
-            kept = finding(
-                "node-kept",
-                objects,
-                cost,
-                cause=cause,
-                nodes=len(charge.nodes),
-                names=names,
-                detail=detail,
-                shared=charge.shared,
-                **self._also_kept(cause),
-            )
+            nodes, monthly = charge.nodes, sum(charge.monthly.values()) / self._checks
+            evidence: dict[str, float | str] = {"detail": detail, "shared": charge.shared, **self._also_kept(cause)}
+            if self._checks > 1:
+                evidence["is_mean"] = 1
+            elif charge.alone and charge.shared:
+                # The finding counts and prices the nodes that its own fix would free.
+                nodes, monthly = sorted(charge.alone), sum(charge.alone.values())
+                evidence |= {"shared": 0, "further": charge.shared}
+            names = some_of(nodes) if all(name in real for name in nodes) else ""
+            cost = replace(prices, monthly=monthly)
+            kept = finding("node-kept", objects, cost, cause=cause, nodes=len(nodes), names=names, **evidence)
             yield replace(kept, involved=tuple(sorted(charge.involved.difference(objects))))
 
     def _also_kept(self, cause: str) -> dict[str, str]:

@@ -401,7 +401,7 @@ they do not work."""
 class FindingAction(ReportPart, frozen=True, kw_only=True):
     """The one thing to do about a finding.
 
-    "Fix" is an edit that ended the finding in a run, and "Try" any other edit. "Next" is a step that no run can take,
+    "Fix" is an edit that ended the finding in a run, and "Try" any other edit. "Next" is a step that changes nothing,
     such as reading a log. Only that has a `command` here: the command of an edit is made from the finding's `edits`.
     """
 
@@ -444,7 +444,8 @@ class Finding(ReportPart, frozen=True, kw_only=True):
     @property
     def fix_label(self) -> str:
         """Return the word before the fix. Only an edit that has removed the symptom in a run is called a fix."""
-        return {"fixed": "Fix", "failed": "No fix"}.get(self.trial, "Try" if self.edits else "Next")
+        without_edits = "Next" if self.action else "Not tried"
+        return {"fixed": "Fix", "failed": "No fix"}.get(self.trial, "Try" if self.edits else without_edits)
 
 
 class WorkloadHarm(ReportPart, frozen=True, kw_only=True):

@@ -86,6 +86,9 @@ class StaticFinding(ReportPart, frozen=True, kw_only=True):
     @property
     def finding(self) -> Finding:
         """Return it as a finding of a run. Results of earlier releases may have only a message."""
+        # No run has tried the fix, so it is a correction of the change, which the next plan checks.
+        step = f"in the change, {self.fix}" if self.edits else self.fix
+        correction = FindingAction(label="Next", text=sentence(step, "then plan again"))
         return Finding(
             cause=self.cause,
             objects=(self.workload,),
@@ -94,7 +97,7 @@ class StaticFinding(ReportPart, frozen=True, kw_only=True):
             message=self.message,
             fix=self.fix,
             edits=self.edits,
-            action=FindingAction(label="Try", text=sentence(self.fix)) if self.fix else None,
+            action=correction if self.fix else None,
         )
 
 

@@ -101,7 +101,7 @@ GAP_CODES: Final[Mapping[str, GapCode]] = {
     ),
     "sidecar-unknown": GapCode(
         "New pods may get an [injected sidecar](workloads.md#injected-sidecars) that no running pod shows",
-        remedy="add the sidecar to the manifest that you plan, and turn its injection off there",
+        remedy="plan a copy of the manifest that lists the sidecar as a container, and turns its injection off",
         part="change",
         bears_on="Always",
     ),

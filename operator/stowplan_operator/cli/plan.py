@@ -195,7 +195,7 @@ def plan(ctx: click.Context, /, **options: Any) -> None:
     \b
     The answer about a change begins with one of these:
       No harm found   nothing gets worse, or only while pods are replaced
-      Caution         a side effect lasts; read it before you apply the change
+      Caution         a side effect lasts, or the replay leaves a doubt
       Harm            a workload would get less than it needs
       Not evaluated   the effect of a part of the change is not known
 

@@ -47,7 +47,7 @@ def test_a_single_replica_is_down_until_its_eviction_and_a_second_one_is_confirm
     assert confirmed(drills[1]) == [
         (
             f"run at least 2 replicas if the application allows it, spread over {ZONE} "
-            "with maxSkew: 1, DoNotSchedule, nodeTaintsPolicy: Honor and matchLabelKeys"
+            "with maxSkew: 1, DoNotSchedule, nodeTaintsPolicy: Honor and the revision in matchLabelKeys"
         )
     ]
 

@@ -11,8 +11,10 @@ from stowplan_autoscaling.experiment.wording.finding_cards import finding_card
 from stowplan_autoscaling.results.findings import finding, sentence, with_action
 from stowplan_autoscaling.results.findings.codes import CODES, REASONS
 from stowplan_autoscaling.results.findings.templates import as_sentence, named
-from stowplan_autoscaling.results.findings.wording import brief_of
+from stowplan_autoscaling.results.findings.wording import as_predicted, brief_of
+from stowplan_autoscaling.results.kept_charges import KeptCharges, KeptNode
 from stowplan_autoscaling.results.report import ClusterQuote, FindingCost, FixEdit
+from stowplan_autoscaling.results.survey import NodeBlocker
 
 OBJECTS = ["Deployment shop/web", "Deployment shop/api", "Deployment shop/cart"]
 MOST_WORDS = 25
@@ -82,12 +84,37 @@ def test_a_workload_that_is_down_says_so_first_and_has_the_command_for_its_log()
     assert card.command == "kubectl logs -n shop web-0 -c app --previous"
 
 
-@pytest.mark.parametrize(("trial", "labels"), [("fixed", ["Fix"]), ("harmless", ["Try"]), ("failed", [])])
+@pytest.mark.parametrize(("trial", "labels"), [("fixed", ["Fix"]), ("harmless", ["Try"]), ("failed", [""])])
 def test_only_an_edit_that_ended_the_finding_is_a_fix(trial, labels):
     found = with_action(replace(finding("oom-killed", OBJECTS[:1], kills=2), edits=(EDIT,), fix="do it", trial=trial))
     card = finding_card(found, "stowplan plan")
     assert [line.label for line in card.lines] == labels
-    assert bool(card.command) == bool(found.action) == bool(labels)
+    assert bool(card.command) == bool(found.action) == (trial != "failed")
+    assert ("did not help" in card.lines[0].text) == (trial == "failed")
+
+
+def test_an_edit_that_no_run_can_try_is_no_next_step():
+    found = finding("slow-image-pull", OBJECTS[:1], delay=200)
+    assert finding_card(found).lines == []
+    assert sentence(found).endswith("Not tried: preload the image on the nodes")
+
+
+def test_a_finding_about_a_change_says_what_would_happen():
+    found = finding("pods-pending", OBJECTS[:1], pods=3, longest=3600)
+    assert as_predicted(found).title == "Pods of Deployment shop/web would stay Pending"
+
+
+def test_the_amount_of_kept_nodes_is_the_price_of_those_that_the_title_counts():
+    policy = NodeBlocker(cause="when-empty", object="NodePool default")
+    annotation = NodeBlocker(cause="do-not-disrupt", object=OBJECTS[0])
+    blockers = {"a": [policy], "b": [policy], "c": [policy, annotation]}
+    charges = KeptCharges()
+    charges.add(KeptNode(name, 100.0, own, set()) for name, own in blockers.items())
+    cards = map(finding_card, charges.findings(FindingCost(), blockers))
+    assert [(card.title, card.amount) for card in cards] == [
+        ("Two nodes are not needed, but stay", "costs 200 a month"),
+        ("One node is not needed, but stays", ""),
+    ]
 
 
 def test_a_finding_may_have_no_action():

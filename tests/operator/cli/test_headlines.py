@@ -114,3 +114,18 @@ def test_a_commitment_is_unused_unless_an_on_demand_machine_of_its_type_runs(on_
     book = PriceBook(rows=(), commitments=(Commitment(Offering("m5.xlarge", "", "on-demand"), 4, 0.125),))
     running = {Offering("m5.xlarge", "a", "on-demand"): on_demand, Offering("m5.xlarge", "a", "spot"): spot}
     assert book.unused(running) == unused
+
+
+def test_the_wait_of_a_job_is_no_time_with_too_few_replicas():
+    wait = replace(DOWN, kind="harm", metric="capacityWait.shop/resize", workload="Job shop/resize", after=720)
+    report = planned(rulings=[wait])
+    text = screen(replace(report, metrics=(*report.metrics, metric(wait.metric, "s"))))
+    assert text.startswith("Harm: pods of Job shop/resize would wait 12 min for a node")
+
+
+@pytest.mark.parametrize("action", ["deleted", "renamed"])
+def test_the_next_step_says_that_apply_deletes_nothing(action):
+    report = planned(saving=100)
+    review = Review(diff=(replace(report.review.diff[0], action=action),))
+    text = " ".join(screen(replace(report, review=review)).split())
+    assert ("alone deletes nothing" in text) == (action == "deleted")

@@ -120,7 +120,7 @@ def test_a_failed_check_is_told_once_and_its_page_needs_no_charts(tmp_path):
     assert comment(report)[0].count("&gt; no node") == 1
     page = render(report, tmp_path)
     assert "&lt;fits&gt; no node" in page
-    assert "<dt>Try</dt><dd>Lower it.</dd>" in page
+    assert "Lower it. Then plan again." in page
     assert len(page) < 50_000
 
 

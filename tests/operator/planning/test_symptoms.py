@@ -89,7 +89,7 @@ def cordoned(*others, healthy=3, desired=3, allowed=0):
     ("cluster", "cause", "fix"),
     [
         (cordoned(), "drain", "let the budget allow one eviction"),
-        (cordoned(healthy=2, desired=2), "drain-unhealthy", "get the other pods of Deployment shop/web ready"),
+        (cordoned(healthy=2, desired=2), "drain-unhealthy", "other pods of Deployment shop/web are not ready"),
         (cordoned(desired=2, allowed=1), "cordoned", "kubectl uncordon"),
         (cordoned("api"), "cordoned", "kubectl uncordon"),
     ],

@@ -66,11 +66,11 @@ class ReplicaRules:
             syncs[rule] += count
             latest[rule] = row
         final = self.rule_of(last)
-        yield self._explanation(final, last, "at the end")
+        yield self._explanation(final, last, "in the last simulated minute")
         for rule, count in syncs.most_common():
             share = count / syncs.total()
             if rule != final and share >= _NOTABLE and not cause_has("replicas-held", rule, Trait.FOLLOWS_METRIC):
-                yield self._explanation(rule, latest[rule], "at one point", decided=f"{share:.0%}")
+                yield self._explanation(rule, latest[rule], "for a part of the simulation", decided=f"{share:.0%}")
 
     def findings(self, seconds: float) -> Iterator[Finding]:
         """Yield the rule of `behavior` that kept the replicas far from what the metrics asked for, for long."""

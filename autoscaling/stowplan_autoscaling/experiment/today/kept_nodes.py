@@ -10,9 +10,7 @@ from typing import TYPE_CHECKING, Final
 import numpy as np
 from msgspec.structs import replace
 
-from stowplan_autoscaling.edits.instruction import instruction
-from stowplan_autoscaling.edits.origins import Origins
-from stowplan_autoscaling.edits.remedy import Remedy, Setting
+from stowplan_autoscaling.answers.clauses import continued
 from stowplan_autoscaling.experiment.pricing.placement import Placement
 from stowplan_autoscaling.experiment.pricing.recorded import RecordedCluster
 from stowplan_autoscaling.inputs.keys import LONG_RUNNING, Key
@@ -52,12 +50,12 @@ def kept_node_findings(plan: Plan, prices: FindingCost) -> list[Finding]:
     findings = []
     for found in map(fixes.added_to, charges.findings(prices, {node.name for node in nodes})):
         pools = {node.pool for node in nodes if any(blocker.cause == found.cause for blocker in node.blockers)}
-        findings.append(_with_timers(found, sorted(pools & slow), plan.first))
+        findings.append(_with_timers(found, sorted(pools & slow)))
     return findings
 
 
 def _pools_with_restarted_timer(loaded: LoadedSimulation, node_map: NodeMap) -> set[str]:
-    """Return the NodePools in which, by the history, pods come and go too often for consolidateAfter to pass."""
+    """Return the NodePools in which, by the history, pod churn keeps restarting consolidateAfter."""
     timers = {pool.name: consolidate_after(pool) for pool in loaded.pool_objects if pool.kind == "NodePool"}
     timers = {name: timer for name, timer in timers.items() if MINUTE < timer < np.inf}
     if loaded.recording is None or not timers:
@@ -86,13 +84,12 @@ def _group(workload: str) -> str:
     return workload if key.kind in LONG_RUNNING else key.namespace
 
 
-def _with_timers(found: Finding, pools: Sequence[str], loaded: LoadedSimulation) -> Finding:
+def _with_timers(found: Finding, pools: Sequence[str]) -> Finding:
     """Return a finding whose edits also shorten consolidateAfter in these pools."""
     edited = {edit.object for edit in found.edits if edit.key == _TIMER}
     names = [f"NodePool {pool}" for pool in pools if f"NodePool {pool}" not in edited]
     if not found.edits or not names:
         return found
     edits = (*found.edits, *(FixEdit(object=name, key=_TIMER, value="1m") for name in names))
-    remedy = Remedy(settings=[Setting(edit.object, edit.key, edit.value) for edit in edits])
-    fix = instruction(remedy.edits(Origins(loaded)), found.objects) or f"{found.fix}, and set {_TIMER} to 1m"
+    fix = continued(found.fix, f"lower {_TIMER} to 1m in {named(names)}")
     return merged([replace(found, edits=edits, fix=fix, evidence={**found.evidence, "timers": named(names)})])

@@ -103,7 +103,9 @@ def as_prediction(explanation: Finding, readings: Mapping[str, HpaReading]) -> F
     subject, why = explanation.objects[0], explanation.why
     now = readings.get(subject)
     predicted = number_range([float(explanation.evidence.get("replicas", 0))], "replica")
-    if now is None:
+    if now is None and "when" in explanation.evidence:
+        title = explanation.title
+    elif now is None:
         title = f"In a short simulation, {explanation.title}"
     elif "decided" in explanation.evidence:
         title = f"A short simulation shows that another rule would hold {subject} at {predicted} for a time"
@@ -113,4 +115,4 @@ def as_prediction(explanation: Finding, readings: Mapping[str, HpaReading]) -> F
             metric = "CPU" if now.metric == "cpu" else now.metric
             title += f", and its HPA reads {now.value}% of the {metric} request against a target of {now.target}%"
         why = (f"A short simulation predicts {predicted}, for the following reason.", *why)
-    return replace(explanation, title=title, why=why, message=" ".join([f"{title}.", *why]).removesuffix("."))
+    return replace(explanation, title=title, why=why, message=" ".join([f"{title}.", *why]))

@@ -19,7 +19,7 @@ from stowplan_autoscaling.results.findings import chains, identity, is_harmful, 
 from stowplan_autoscaling.results.findings.causes.traits import Trait
 from stowplan_autoscaling.results.findings.symptom_code import SYMPTOM
 from stowplan_autoscaling.results.findings.templates import named
-from stowplan_autoscaling.results.findings.wording import has_trait, kept_by
+from stowplan_autoscaling.results.findings.wording import as_predicted, has_trait, kept_because
 
 from . import cost_tables, parts
 from .changes import change_blocks
@@ -33,7 +33,7 @@ from .harm_cards import CommandOf, gap_card, harm_cards, of_candidates
 from .jobs import job_table
 from .labels import labels_of, with_group_names, with_labels
 from .narrowing import narrowed
-from .next_step import next_step
+from .next_step import Correction, next_step
 from .payback import payback_blocks
 from .predictions import failed_checks, rulings_to_list
 from .repeating import Asked, command_with_change
@@ -113,7 +113,9 @@ def _change_blocks(
     elsewhere = {name: [found for found in own if found not in told] for name, own in elsewhere.items()}
     told += [found for own in elsewhere.values() for found in own]
     fixed = {subject.candidate.name: list(map(_fixed_line, subject.fixed())) for subject in subjects}
-    harm, corrected = _with_first_command(_harm(report, causes, command_of, verdict))
+    harm, correction = _harm(report, causes, command_of, verdict), None
+    if len(subjects) == 1 and outcome_of(subjects[0]) is Outcome.HARM:
+        harm, correction = _without_first_step(harm)
     objections = [*harm, *_open_questions(report, verdict, subjects)]
     change, figures = change_blocks(report, details=details), _figures(report, subjects, details=details)
     # Of several alternatives, the table is the answer.
@@ -128,24 +130,31 @@ def _change_blocks(
     ]
     if len(subjects) == 1 and not causes[subjects[0].candidate.name] and not untested_setting(subjects[0]):
         blocks += change_explanations(subjects[0].candidate, subjects[0].objects)
-    return [*blocks, *doubt_blocks(report, subjects), next_step(report, verdict, asked, corrected)], told
+    return [*blocks, *doubt_blocks(report, subjects), next_step(report, verdict, asked, correction)], told
 
 
-def _with_first_command(blocks: list[Block]) -> tuple[list[Block], str | None]:
-    """Return the blocks without the command of their first finding, and that command, or None if it has no edit."""
+def _without_first_step(blocks: list[Block]) -> tuple[list[Block], Correction | None]:
+    """Return the blocks without the step of their first finding, and that step, which ends the answer."""
     for place, block in enumerate(blocks):
         if isinstance(block, FindingList) and block.findings:
             first, *rest = block.findings
-            if not any(line.label in {"Fix", "Try"} for line in first.lines):
+            step = next((line for line in first.lines if line.label in {"Fix", "Try", "Next"}), None)
+            if step is None:
                 break
-            shortened = replace(block, findings=[replace(first, command=""), *rest])
-            return [*blocks[:place], shortened, *blocks[place + 1 :]], first.command
+            is_edit = step.label != "Next"
+            # The label of an edit says what its trial showed, so that line stays.
+            lines = [line for line in first.lines if is_edit or line is not step]
+            shortened = replace(block, findings=[replace(first, lines=lines, command=""), *rest])
+            return [*blocks[:place], shortened, *blocks[place + 1 :]], Correction(step.text, first.command, is_edit)
     return blocks, None
 
 
 def _cards(findings: Mapping[str, Sequence[Finding]], command_of: CommandOf) -> list[FindingCard]:
     return of_candidates(
-        {name: [finding_card(found, command_of(found)) for found in own] for name, own in findings.items()}
+        {
+            name: [finding_card(as_predicted(found), command_of(found)) for found in own]
+            for name, own in findings.items()
+        }
     )
 
 
@@ -163,13 +172,16 @@ def _ranking(report: ComparisonReport) -> list[Block]:
 
 
 def _step_for_recommended(report: ComparisonReport) -> Paragraph:
-    """Return the next step of `compare` if it recommends another candidate than the baseline."""
+    """Return the next step of `compare`."""
     name = report.verdict.recommended
-    if name in {"", report.baseline} or not report.is_complete:
+    if not name or len(report.candidates) == 1 or not report.is_complete:
         return Paragraph("")
-    text = f"Next: apply the settings of {name} to your cluster. --details lists them."
     if len(report.seeds) == 1:
-        text = f"Next: one run may favor {name} by chance. Confirm it with --seeds 4, and then apply its settings."
+        text = f"Next: one run may favor {name} by chance. Confirm it with --seeds 4."
+    elif name == report.baseline:
+        text = f"Next: keep the settings of {name}, or compare other candidates."
+    else:
+        text = f"Next: apply the settings of {name} to your cluster. --details lists them."
     return Paragraph(text, is_apart=True)
 
 
@@ -206,7 +218,7 @@ def _harm(
             # A limit that does harm has one card with that harm.
             limit_cards[name] = [cards[name].pop(0)]
         else:
-            limit_cards[name] = [finding_card(limit, command_of(limit))] if limit else []
+            limit_cards[name] = [finding_card(as_predicted(limit), command_of(limit))] if limit else []
     title = "Other harm" if any(limit_cards.values()) else ""
     return [*limit_blocks(report, limits, limit_cards), FindingList(of_candidates(cards), title=title, most=_CARDS)]
 
@@ -235,14 +247,14 @@ def _open_questions(report: ComparisonReport, verdict: Verdict, subjects: Sequen
 def _fixed_line(found: Finding) -> str:
     """Return a problem that a change ends. Its nodes and their cost are left out, as they are not the saving."""
     if found.code != "node-kept":
-        return sentence(finding_card(found).title)
+        return f"This would end: {sentence(finding_card(found).title)}"
     detail = str(found.evidence.get("detail", ""))
     if found.cause == "when-empty":
         return f"{named(found.objects)} would also remove underused nodes."
     if found.cause in {"consolidate-after", "unneeded-time"} and detail:
         return f"{named(found.objects)} would no longer keep an unneeded node for {detail}."
-    cause = kept_by(found.cause, found.objects, detail)
-    return sentence(f"without the change, unneeded nodes stay because {cause}", "that reason would be gone")
+    cause = kept_because(found.cause, found.objects, detail)
+    return sentence(f"unneeded nodes would no longer stay because {cause}")
 
 
 def _remaining(subject: Subject, told: Sequence[Finding]) -> list[Finding]:

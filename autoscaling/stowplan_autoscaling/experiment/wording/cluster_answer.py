@@ -78,7 +78,7 @@ def cluster_answer(
         # The split of the money says the same, or a workload that is down matters more.
         further.insert(0, fullness)
         fullness = ""
-    usage = (fullness, _gpus(report), job_sentence(report.candidates[0]))
+    usage = ("" if is_brief else _unmanaged(report), fullness, _gpus(report), job_sentence(report.candidates[0]))
     allocation = report.candidates[0].allocation
     asks_who_pays = bool(report.only or (allocation and allocation.label))
     blocks: list[Block] = [
@@ -121,7 +121,7 @@ def _cost_sentences(report: ComparisonReport) -> tuple[str, str]:
             mean = recorded
             others.append(f"The split of the money is that of the replay, which costs {replayed} a month.")
     nodes, today = counted(len(report.nodes), "node"), report.snapshot_monthly
-    if today is None or not _has_history(report) or abs(today - mean) <= _SAME_COST * mean:
+    if today is None or not _has_history(report) or abs(today - mean) < 1:
         return f"{start} {money(mean, report.currency)} a month, on {nodes}.", " ".join(others)
     others.append(f"The snapshot has {nodes}, at {money(today, report.currency)} a month.")
     return f"{start} {money(mean, report.currency)} a month, on average over {seconds(report.duration)}.", " ".join(
@@ -150,14 +150,18 @@ def _finding_blocks(
         return shown
 
     if not findings:
-        return [Paragraph("There are no findings.", is_apart=True), Listing("", _waiting_nodes(report))]
+        return [
+            Paragraph("There are no findings, so nothing needs a fix.", is_apart=True),
+            Listing("", _waiting_nodes(report)),
+        ]
     if is_whole:
         return [FindingList(list(map(card, findings)), most=CARDS + 1)]
     if is_brief:
         findings = sorted(findings, key=lambda found: not is_urgent(found))
         count = min(sum(map(is_urgent, findings)), CARDS)
     else:
-        count = min(sum(not is_small(found, report) for found in findings), CARDS)
+        large = _with_own_edits([found for found in findings if not is_small(found, report)])[:CARDS]
+        findings, count = [*large, *(found for found in findings if found not in large)], len(large)
     rest = findings[count:]
     title = "Smaller findings" if all(is_small(found, report) for found in rest) else "More findings"
     return [
@@ -167,6 +171,16 @@ def _finding_blocks(
         ),
         FindingList(list(map(card, rest)), title=f"{title}, in full", is_folded=True, first_number=count + 1),
     ]
+
+
+def _with_own_edits(findings: Sequence[Finding]) -> list[Finding]:
+    """Return the findings without those about money whose edits are all part of an earlier finding's fix."""
+    own: list[Finding] = []
+    for found in findings:
+        is_covered = bool(found.edits) and any(set(found.edits) <= set(earlier.edits) for earlier in own)
+        if is_urgent(found) or not is_covered:
+            own.append(found)
+    return own
 
 
 def _waiting_nodes(report: ComparisonReport) -> list[str]:
@@ -194,7 +208,7 @@ def _checked(report: ComparisonReport) -> tuple[list[str], list[str]]:
     if report.backtest is not None and report.backtest.missed_waits:
         shown.append(parts.backtest_sentence(report.backtest))
     if not report.scope.is_replayed:
-        shown.append("Run `stowplan plan` without --no-replay to also find outages and node churn.")
+        shown.append("Outages and node churn over time were not checked, because of --no-replay.")
     return shown, further
 
 
@@ -220,6 +234,13 @@ def _fullness(report: ComparisonReport) -> str:
         return f"Pods {requests}."
     # The node map and the table of pools have the figures of the snapshot, which may be far from these.
     return f"On average, pods {requests}, and use {medians['used.cpu']:.0%} and {medians['used.memory']:.0%}."
+
+
+def _unmanaged(report: ComparisonReport) -> str:
+    """Return why no node could go, if no node autoscaler manages any of them."""
+    if report.only or any(node.state != "unmanaged" for node in report.nodes):
+        return ""
+    return 'No node autoscaler is known to manage these nodes, so none counts under "Could go".'
 
 
 def _has_history(report: ComparisonReport) -> bool:

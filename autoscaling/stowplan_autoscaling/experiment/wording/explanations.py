@@ -17,7 +17,7 @@ def cluster_explanations(report: ComparisonReport) -> Listing:
     lines = [_sentences(found) for found in candidate.explanations if any(map(report.selects, found.objects))]
     if not report.only or report.asked is not None:
         return Listing("Why these replicas and nodes", lines, is_folded=True)
-    return Listing("Why", lines, most=3, least=2)
+    return Listing("Why", lines, most=3, least=1)
 
 
 def change_explanations(candidate: CandidateReport, changed: Collection[str]) -> list[Listing]:
@@ -27,7 +27,7 @@ def change_explanations(candidate: CandidateReport, changed: Collection[str]) ->
     limits = [_sentences(found) for found in own if found.cause in _LIMITS]
     others = [_sentences(found) for found in own if found.cause not in _LIMITS]
     return [
-        Listing("What would limit the replicas", limits, most=1, least=0, is_optional=True),
+        Listing("What would hold the replicas at times", limits, most=1, least=0, is_optional=True),
         Listing("What else would hold the replicas", others, is_folded=True),
     ]
 

@@ -28,9 +28,13 @@ def finding_card(found: Finding, command: str = "", *, seeds: int = 0) -> Findin
     if action := found.action or action_of(found):
         lines.append(LabelledLine(action.label, action.text))
         command = command if found.edits else action.command
+    elif found.trial == "failed":
+        lines.append(LabelledLine("", "The usual edit for this cause was simulated, and did not help."))
     amount = ""
     if found.cost.monthly and not is_kept_anyway(found):
         amount = f"costs {number_range([found.cost.monthly], 'money')} a month"
+        if found.evidence.get("is_mean"):
+            amount += " on average"
     text = found.text if isinstance(found, comparison.Finding) else ""
     return FindingCard(
         # Results of earlier releases have only a message, or only a text.

@@ -14,6 +14,7 @@ from stowplan_autoscaling.inputs.keys import Key
 from stowplan_autoscaling.loading.placeholders import PLACEHOLDER
 from stowplan_autoscaling.results.coverage import GapReport
 from stowplan_autoscaling.results.findings.templates import named
+from stowplan_autoscaling.results.findings.wording import as_predicted
 from stowplan_autoscaling.results.report import Finding as RunFinding
 from stowplan_autoscaling.results.review import StaticFinding
 from stowplan_autoscaling.spec.errors import some_of
@@ -48,7 +49,7 @@ def harm_cards(
         own_harms.sort(key=lambda harm: _path(harm.workload) not in map(_path, found.objects))
         unrelated = [check for check in own_checks if not _is_same_cause(found, check)]
         card = _with_why(
-            finding_card(found, command_of(found)),
+            finding_card(as_predicted(found), command_of(found)),
             [],
             [sentence(check.title or check.message, *check.why) for check in unrelated[:1]],
         )

@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 import shlex
-from typing import Final
+from typing import Final, NamedTuple
 
 from stowplan_autoscaling.answers.blocks import Paragraph
 from stowplan_autoscaling.answers.clauses import sentence
@@ -24,16 +24,21 @@ from .verdict import Outcome, Verdict, outcome_of
 _ENOUGH_SEEDS: Final = 8
 
 
-def next_step(report: ComparisonReport, verdict: Verdict, asked: Asked, corrected: str | None) -> Paragraph:
-    """Return the last line of the answer.
+class Correction(NamedTuple):
+    """The step of the first finding about a change's harm. `command` is "" if none can take it."""
 
-    `corrected` plans the change with the first finding's edit. It is "" if no command can, and None with no edit.
-    """
-    text, command = _step(report, verdict, asked, corrected)
+    sentences: str
+    command: str
+    is_edit: bool
+
+
+def next_step(report: ComparisonReport, verdict: Verdict, asked: Asked, correction: Correction | None) -> Paragraph:
+    """Return the last line of the answer."""
+    text, command = _step(report, verdict, asked, correction)
     return Paragraph(sentence(f"Next: {text}"), is_apart=True, command=command)
 
 
-def _step(report: ComparisonReport, verdict: Verdict, asked: Asked, corrected: str | None) -> tuple[str, str]:
+def _step(report: ComparisonReport, verdict: Verdict, asked: Asked, correction: Correction | None) -> tuple[str, str]:
     subjects = [Subject(report, candidate) for candidate in report.candidates if not candidate.is_baseline]
     undo = report.review.undo if report.review else None
     if not report.is_complete:
@@ -45,13 +50,7 @@ def _step(report: ComparisonReport, verdict: Verdict, asked: Asked, corrected: s
     best = [subject for subject in subjects if len(subjects) == 1 or subject.candidate.name == verdict.chosen]
     outcomes = {outcome_of(subject) for subject in best or subjects}
     if Outcome.HARM in outcomes and (best or is_load):
-        if corrected:
-            start = "plan it" if is_load else "do not apply it as it is. Plan it"
-            return f"{start} again with the edit of the first finding", corrected
-        if corrected is not None and not is_load:
-            what = some_of(asked.files, 2) if asked.files else "it"
-            return f"do not apply it as it is. Change {what} as the first finding says, and plan again", ""
-        return ("lift the first limit" if is_load else "do not apply it. Correct the change") + ", and plan again", ""
+        return _to_correct(correction, asked, is_load=is_load)
     if Outcome.NOT_EVALUATED in outcomes:
         return _to_evaluate(report, asked)
     if is_load:
@@ -59,6 +58,18 @@ def _step(report: ComparisonReport, verdict: Verdict, asked: Asked, corrected: s
     if not best:
         return "keep the cluster as it is, or plan other values", ""
     return _to_apply(best[0], asked, is_alone=len(subjects) == 1)
+
+
+def _to_correct(correction: Correction | None, asked: Asked, *, is_load: bool) -> tuple[str, str]:
+    start = "lift the first limit" if is_load else "do not apply it as it is"
+    if correction is None:
+        return f"{start}, and plan again" if is_load else "do not apply it, and keep the present settings", ""
+    if not correction.is_edit:
+        return f"{start}. {correction.sentences}", correction.command
+    if correction.command:
+        return f"{start}. This command plans it with the edit of finding 1", correction.command
+    what = some_of(asked.files, 2) if asked.files else "the change"
+    return f"{start}. Add the edit of finding 1 to {what}, and plan again", ""
 
 
 def _to_evaluate(report: ComparisonReport, asked: Asked) -> tuple[str, str]:
@@ -93,6 +104,8 @@ def _to_apply(subject: Subject, asked: Asked, *, is_alone: bool) -> tuple[str, s
     if report.review is not None and not report.seeds and not report.review.diff_of(name):
         return "there is nothing to apply", ""
     if is_alone and (test := untested_setting(subject)):
+        if any(found.trial == "fixed" for found in subject.remaining()):
+            return 'add the fix under "Still a problem" to the change, and plan again', ""
         return _drill(test.step, test.drill, asked) if test.drill else (test.step, "")
     if is_alone and moves_to_spot(subject):
         return _drill("rehearse an interruption of the spot nodes", "spot", asked)
@@ -106,10 +119,13 @@ def _to_apply(subject: Subject, asked: Asked, *, is_alone: bool) -> tuple[str, s
             return "plan again with --seeds 4, to learn what the profile saves", asked.command("plan", "--seeds", "4")
         if not releases.obstacle:
             return "keep the cluster as it is, unless you want the change for another reason than its cost", ""
-    start = "if you accept the caution at the top, apply" if outcome_of(subject) is Outcome.CAUTION else "apply"
+    start = "if you accept all effects above, apply" if outcome_of(subject) is Outcome.CAUTION else "apply"
     patches = asked.patches.get(name)
     if patches is None:
         what = some_of(asked.files, 2) if asked.files else "it" if is_alone else "the best one"
+        diff = report.review.diff_of(name) if report.review else ()
+        if any(change.action == "deleted" for change in diff):
+            what += ", if you mean its deletions. `kubectl apply` alone deletes nothing"
         return f"{start} {what}. Its undo is in {asked.undo}" if asked.undo else f"{start} {what}", ""
     if asked.files:
         return f"{start} {some_of(asked.files, 2)}, and then the patches in {patches.folder}", ""

@@ -5,8 +5,10 @@ from __future__ import annotations
 from collections.abc import Sequence
 from typing import Final
 
+from stowplan_autoscaling.ecosystem.workloads import simulated_kind
 from stowplan_autoscaling.experiment.comparison import ComparisonReport, Ruling
 from stowplan_autoscaling.experiment.judging.outcomes import COSTS, FOOTPRINT, NOT_RUNNING
+from stowplan_autoscaling.inputs.keys import LONG_RUNNING, Key
 from stowplan_autoscaling.results.findings.templates import named
 from stowplan_autoscaling.results.review import REBUILT, Check, StaticFinding
 from stowplan_autoscaling.spec.measures import family_of
@@ -78,6 +80,8 @@ def prediction(report: ComparisonReport, ruling: Ruling, *, lasts: bool = True) 
     old, new = amount(before, metric.unit), amount(after, metric.unit)
     time = _part_of(after, report.duration) if lasts else seconds(after)
     match family_of(ruling.metric) if workload else "":
+        case "capacityWait" if simulated_kind(Key.parse(workload).kind) not in LONG_RUNNING:
+            clause = f"pods of {workload} would wait {new} for a node, at the 95th percentile"
         case "capacityWait":
             clause = f"{workload} would have too few replicas for {time}"
         case "notRunning":

@@ -64,7 +64,8 @@ def _lasts(subject: Subject, ruling: Ruling) -> bool:
     review = subject.report.review
     if review and ruling.check == "rollout":
         # A rollout that waits for room keeps its pods, but one that stops them all does so at every release.
-        return any(slow.is_downtime for slow in review.slowed if slow.message == ruling.text)
+        own = (slow for slow in review.slowed if (slow.candidate, slow.check) == (ruling.candidate, ruling.check))
+        return any(slow.is_downtime for slow in own if slow.workload == ruling.workload)
     later, transition = _later_evictions(subject), subject.candidate.transition
     if later is None or transition is None or family_of(ruling.metric) not in _OF_EVICTIONS:
         return True

@@ -54,7 +54,7 @@ def comparison_blocks(subject: Subject) -> list[Block]:
     rows = _release_rows(report, releases) if releases else _cluster_rows(subject)
     blocks: list[Block] = []
     if len(effects) == 1 and not report.only and not releases:
-        rows += _workload_rows(effects[0])
+        rows += [*_workload_rows(effects[0]), *_usage_rows(subject, effects[0])]
     elif report.only or not releases:
         blocks = _workload_tables(report, candidate, effects)
     columns, cells = [Column("", "name", longest=40), *_SIDES], [list(map(Cell, row)) for row in rows]
@@ -153,6 +153,21 @@ def _workload_rows(effect: WorkloadEffect) -> list[_Row]:
         if not (before[0] and after[0] and isclose(old / before[0], new / after[0], rel_tol=_NOTABLE)):
             rows.append(_side_by_side(f"{title} requested by {name}", old, new))
     return [row for row in rows if row[1] != row[2]]
+
+
+def _usage_rows(subject: Subject, effect: WorkloadEffect) -> list[_Row]:
+    """Return the share of its CPU requests that a workload uses, if a change lowers them and its usage is known."""
+    if effect.after.cpu >= (1 - _NOTABLE) * effect.before.cpu:
+        return []
+    used = []
+    for side in (subject.baseline, subject.candidate):
+        shares = side.allocation.by_workload if side.allocation else ()
+        share = next((share for share in shares if share.name == effect.workload), None)
+        # Without idle requests, the usage may be anywhere above them.
+        if share is None or not share.cpu_idle:
+            return []
+        used.append(f"{1 - share.cpu_idle / share.cpu_requested:.0%}")
+    return [("Share of its CPU requests in use", used[0], used[1])]
 
 
 def _workload_tables(

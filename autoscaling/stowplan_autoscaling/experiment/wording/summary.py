@@ -229,7 +229,7 @@ def _no_difference(others: Sequence[Judgement], evidence: Evidence) -> list[str]
         if price and evidence.decision(other.name).harms:
             return [f"No goal differs, but {other.name} {price}.", undecided]
         if price:
-            return [f"No harm found: {other.name} {price}.", undecided]
+            return [f"Keep {evidence.baseline}: {other.name} shows no gain, and {price}.", undecided]
         if undecided:
             return [f"No difference shown for {other.name}.", undecided]
     found = (evidence.against_baseline(each.name, goal.metric) for goal in evidence.goals for each in others)

@@ -13,6 +13,7 @@ from stowplan_autoscaling.experiment.judging.case import LEAST_SAVING
 from stowplan_autoscaling.experiment.judging.later_cost import later_cost
 from stowplan_autoscaling.experiment.judging.outcomes import HARMS
 from stowplan_autoscaling.results.findings.templates import named
+from stowplan_autoscaling.results.review import RebuiltComparison
 from stowplan_autoscaling.spec.errors import some_of
 from stowplan_autoscaling.spec.measures import family_of
 
@@ -244,15 +245,14 @@ def _effect(subject: Subject) -> str:
         if releases is not None:
             return f"{now}, {ONCE_REPLACED}. {later}".strip()
         return f"{now} at first. {later}" if later else f"{now}."
-    for news in (
-        later,
-        no_saving_sentences(releases) if releases else "",
-        subject.outcome(without="evictions"),
-        requests_sentence(report, candidate),
-        _gains(report, candidate),
-    ):
-        if news:
-            return news
+    if of_cost := later or (no_saving_sentences(releases) if releases else ""):
+        return of_cost
+    news = subject.outcome(without="evictions") or requests_sentence(report, candidate) or _gains(report, candidate)
+    return f"{news} {_without_clear_change(cost, rebuilt)}".strip()
+
+
+def _without_clear_change(cost: Difference | None, rebuilt: RebuiltComparison | None) -> str:
+    """Return the sentence on a cost that the replay does not show to change."""
     if rebuilt and rebuilt.has_other_cost:
         return "It costs less once pods and nodes are replaced."
     if cost is None:

@@ -26,7 +26,7 @@ from .causes import (
     resources,
     room,
 )
-from .causes.cause import Code
+from .causes.cause import Code, Next
 from .causes.traits import Trait
 
 CONSTRAINTS: Final = node_selection.REASONS | pod_rules.REASONS | room.REASONS | admission.REASONS
@@ -49,6 +49,7 @@ CODES: Final[Mapping[str, Code]] = {
         when="Fewer pods were ready than a workload needs, however briefly. The wait for the first pod, at the start "
         "or after scaling from zero, counts if it takes ten minutes or no pod is ever ready.",
         title="{object} had no ready pod for {seconds:duration} ({outages:outage})",
+        predicted_title="{object} would have too few ready pods ({outages:outage})",
         quorum_title="{object} had too few ready pods for {seconds:duration} ({outages:outage})",
         causes=replicas.OUTAGES,
         tells_need=True,
@@ -57,6 +58,7 @@ CODES: Final[Mapping[str, Code]] = {
     "pods-preempted": Code(
         when="Pods of a workload were preempted, and their replacements stayed Pending.",
         title="{object} had {pods:pod} preempted",
+        predicted_title="pods of {object} would be preempted",
         why=("the first was preempted by {by}, with a priority of {said}",),
         traits=Trait.WAITED,
         fault=faults.NO_NODE,
@@ -64,6 +66,7 @@ CODES: Final[Mapping[str, Code]] = {
     "single-replica-moved": Code(
         when="The node autoscaler evicted the only replica of workloads that have no simulated requests.",
         title="the node autoscaler evicted the only replica of {objects}",
+        predicted_title="the node autoscaler would evict the only replica of {objects}",
         why=("that left no ready pod for up to {longest:duration} ({outages:outage})",),
         fix=replicas.PROTECT,
         tells_need=True,
@@ -73,6 +76,7 @@ CODES: Final[Mapping[str, Code]] = {
     "no-pool-fits": Code(
         when="A pod waited a minute or more, and no node pool can launch a node for it.",
         title="no node pool can run the pods of {object}",
+        predicted_title="no node pool could run the pods of {object}",
         why=("{reasons:the pools refuse them (%)}", "{pods:pod} waited for up to {longest:duration}"),
         traits=Trait.LACKS_NODE | Trait.LIMITS_GROWTH,
         fault=faults.NO_NODE,
@@ -80,6 +84,7 @@ CODES: Final[Mapping[str, Code]] = {
     "pods-pending": Code(
         when="Pods have been without a node for ten minutes or more at the end of the run.",
         title="{object} has {pods:pod} still Pending, for up to {longest:duration}",
+        predicted_title="pods of {object} would stay Pending",
         why=("{detail:the scheduler says: %}",),
         traits=Trait.LACKS_NODE | Trait.LIMITS_GROWTH | Trait.NORMAL_FOR_PLACEHOLDERS,
         fault=faults.NO_NODE,
@@ -94,6 +99,7 @@ CODES: Final[Mapping[str, Code]] = {
     "replicas-not-created": Code(
         when="Replicas have been without a pod for ten minutes or more at the end of the run.",
         title="{object} has {replicas:replica} without a pod",
+        predicted_title="the API server would refuse pods of {object}",
         why=("{detail:the API server says: %}",),
         traits=Trait.REFUSED | Trait.LIMITS_GROWTH,
         fault=faults.NOT_CREATED,
@@ -101,13 +107,15 @@ CODES: Final[Mapping[str, Code]] = {
     "rollout-stalled": Code(
         when="A Deployment was past its progressDeadlineSeconds, and still had pods of an earlier template.",
         title="the rollout of {object} was past its progress deadline for {seconds:duration}",
+        predicted_title="the rollout of {object} would pass its progress deadline",
         why=("old pods kept running{detail: (%)}",),
         fault=faults.ROLLOUT,
     ),
     "replicas-not-ready": Code(
         when="Replicas were not ready for ten minutes or more at a stretch, and no other finding says why.",
         title="{object} had replicas that were not ready for ten minutes or more",
-        why=("in all, {seconds:duration} of replica time went missing",),
+        predicted_title="replicas of {object} would not become ready",
+        why=("together, its pods were not ready for {seconds:duration}",),
         traits=Trait.NOT_READY | Trait.LIMITS_GROWTH | Trait.NORMAL_FOR_PLACEHOLDERS,
         fault=faults.CONTAINERS,
     ),
@@ -120,6 +128,7 @@ CODES: Final[Mapping[str, Code]] = {
     "oom-killed": Code(
         when="Containers were OOM-killed.",
         title="containers of {object} were OOM-killed {kills:time}",
+        predicted_title="containers of {object} would be OOM-killed",
         fix=resources.OOM.fix,
         traits=Trait.HARM | Trait.LACKS_MEMORY | Trait.LIMITS_GROWTH,
         fault=faults.CONTAINERS,
@@ -127,6 +136,7 @@ CODES: Final[Mapping[str, Code]] = {
     "pods-evicted": Code(
         when="The kubelet evicted pods because their node was short of memory.",
         title="the kubelet evicted {pods:pod} of {object}",
+        predicted_title="the kubelet would evict pods of {object}",
         fix=resources.RAISE_REQUEST,
         traits=Trait.HARM | Trait.LACKS_MEMORY,
         fault=faults.EVICTED,
@@ -205,6 +215,7 @@ CODES: Final[Mapping[str, Code]] = {
     "requests-failed": Code(
         when="At least 1% of a workload's requests failed, and no other finding accounts for most of them.",
         title="{object} failed {share:percent} of its requests",
+        predicted_title="{object} would not serve all of its load",
         usage_title="{object} did not serve {share:percent} of its load",
         causes=replicas.FAILED_REQUESTS,
         traits=Trait.LIMITS_GROWTH,
@@ -213,6 +224,7 @@ CODES: Final[Mapping[str, Code]] = {
     "hpa-at-max": Code(
         when="A metric asked for more than maxReplicas (KEDA: maxReplicaCount) for five minutes or more in total.",
         title="{object} stayed at maxReplicas ({replicas}) for {seconds:duration}",
+        predicted_title="{object} would stay at maxReplicas ({replicas})",
         causes=autoscalers.AT_MAXIMUM,
         traits=Trait.BROKEN | Trait.EXPLAINS_HARM | Trait.LIMITS_GROWTH,
         fault=faults.AT_MAXIMUM,
@@ -273,6 +285,7 @@ CODES: Final[Mapping[str, Code]] = {
         when="An HPA could not compute a replica count in at least 20 syncs and 10% of all syncs, or in every sync of "
         "two minutes or more.",
         title="{object} failed in {failed} of {syncs:sync}",
+        predicted_title="{object} would fail to compute a replica count",
         causes=autoscalers.FAILURES,
         traits=Trait.BROKEN | Trait.EXPLAINS_HARM | Trait.NOT_SCALING,
         fault=faults.NOT_SCALING,
@@ -294,11 +307,12 @@ CODES: Final[Mapping[str, Code]] = {
         when="Nodes could be removed, or replaced by cheaper ones, but for this cause. See "
         "[Find out why a node stays](../why.md#why-a-node-stays).",
         title="{nodes:node} {nodes:is|are} not needed, but {nodes:stays|stay}",
+        predicted_title="up to {nodes:node} would stay without being needed",
         where="{names}",
         brief="{nodes:node}{amount: (%)} {nodes:stays|stay} because {cause}",
         why=(
             "{seen:the % shows this, but not the snapshot}",
-            "{timers:in %, pods also come and go too often for consolidateAfter to pass}",
+            "{timers:in %, pod churn also keeps restarting consolidateAfter}",
         ),
         causes=eviction.KEPT | pod_rules.KEPT | nodes.KEPT,
         is_collective=True,
@@ -334,7 +348,7 @@ CODES: Final[Mapping[str, Code]] = {
         when="None of the instances that a pool launched registered as a node.",
         title="{object} launched {instances:instance} that did not register within {limit:duration}",
         why=("it got no new node for {seconds:duration}", "up to {pods:pod} waited"),
-        fix="check the pool's image, bootstrap and network, and that its nodes boot within maxNodeProvisionTime",
+        fix=Next("check the pool's image, bootstrap and network, and that its nodes boot within maxNodeProvisionTime"),
         fault=faults.POOL_FAILS,
     ),
     "group-at-maximum": Code(
@@ -366,7 +380,7 @@ CODES: Final[Mapping[str, Code]] = {
         when="Without a history, the unchanged cluster settles on nodes that cost at least 1% less than its real ones.",
         title="without any change, the simulated autoscaler lowers the cost from {before} to {after} a month "
         "within {seconds:duration}",
-        fix="if the real nodes stay, read the node autoscaler's events and logs for what keeps them",
+        fix=Next("if the real nodes stay, read the node autoscaler's events and logs for what keeps them"),
         fault=faults.NODE_STAYS,
         traits=Trait.SENDS_TO_EVENTS,
     ),
@@ -498,7 +512,7 @@ CODES: Final[Mapping[str, Code]] = {
         when="This is an explanation, and no problem: the rule that held an autoscaler's replicas at the end of the "
         "run, or that overrode its metric in a tenth of the run or more.",
         title="{object} had {replicas:replica} {when}",
-        why=("{decided:that rule overrode the metric for % of the run}",),
+        why=("{decided:that rule overrode the metric for % of the time}",),
         causes=autoscalers.RULES,
     ),
     "node-chosen": Code(

@@ -6,7 +6,7 @@ import re
 from collections.abc import Iterator, Mapping
 from string import Formatter
 
-from .causes.cause import Cause, Code
+from .causes.cause import Cause, Code, Next
 from .codes import CODES, REASONS
 
 _INTRODUCTION = """\
@@ -34,7 +34,8 @@ Findings are ranked by these costs, in this order. A comparison merges the findi
 objects: the message shows the range of each number, and `evidence` and `cost` are those of the costliest seed.
 
 An action marked "edit" becomes an edit of your objects where one applies, and its sentence then says what it does.
-Where none applies, the finding has no action. Any other action is a `Next`: a step that no run can take.
+Where none applies, the finding has no action. One marked "not tried" is an edit that no run can make, so it is in
+`fix` and not in `action`. Any other action is a `Next`, which changes nothing in the cluster.
 A "tried edit" is chosen among several by [asking the scheduler](rules/fixes.md#how-an-edit-is-chosen).
 
 `explanations`, of a run and of each candidate, has the same fields. Its codes are `replicas-held` and `node-chosen`.
@@ -74,8 +75,10 @@ def _table(title: str, causes: Mapping[str, Cause]) -> Iterator[str]:
 
 
 def _fix(cause: Cause) -> str:
-    if not cause.fix.proposers:
+    if isinstance(cause.fix, Next) or not (cause.fix.advice or cause.fix.proposers):
         return _shown(cause.fix.advice)
+    if not cause.fix.proposers:
+        return f"{_shown(cause.fix.advice)} (not tried)"
     return f"{_shown(cause.fix.advice)} ({'tried edit' if cause.fix.is_tried else 'edit'})"
 
 

@@ -30,7 +30,7 @@ CODES: Final = {
             "pending": Cause(title=_PODS + " stuck in Pending", fault=faults.NO_NODE),
             "no-scale-up": Cause(
                 ("a new node of {pool} would take {pods:it|them}", "the node autoscaler has added none"),
-                "read the log of the node autoscaler",
+                Next("read the log of the node autoscaler"),
                 title=_PODS + " stuck in Pending",
                 if_known=("the launches of {pool} fail with {failure}",),
                 traits=Trait.AUTOSCALER_IDLE,
@@ -43,13 +43,13 @@ CODES: Final = {
             ),
             "scheduler": Cause(
                 "{pods:the pod has|the pods have} the schedulerName {detail}",
-                "check that a scheduler of that name is running",
+                Next("check that a scheduler of that name is running"),
                 title=_PODS + " stuck in Pending",
                 fault=faults.NO_NODE,
             ),
             "gated": Cause(
                 "{pods:the pod waits|the pods wait} behind the scheduling gate {detail}",
-                "check the controller that should remove it from schedulingGates",
+                Next("check the controller that should remove it from schedulingGates"),
                 title=_PODS + " stuck in Pending",
                 fault=faults.quoting(Topic.PENDING),
             ),
@@ -59,7 +59,7 @@ CODES: Final = {
                 fault=faults.NO_NODE,
             ),
             "image": Cause(
-                fix="check the image's name and the pull secret",
+                fix=Next("check the image's name and the pull secret"),
                 title=_PODS + " whose image cannot be pulled ({detail})",
                 fault=faults.CONTAINERS,
             ),
@@ -81,7 +81,7 @@ CODES: Final = {
             ),
             "readiness-gate": Cause(
                 "the containers are ready, but a readiness gate is not{detail: (%)}",
-                "check the controller that sets the gate's condition, such as that of a load balancer",
+                Next("check the controller that sets the gate's condition, such as that of a load balancer"),
                 title=_PODS + " stuck without becoming Ready",
                 fault=faults.CONTAINERS,
             ),
@@ -130,7 +130,7 @@ CODES: Final = {
             ),
             "autoscaler-silent": Cause(
                 ("it no longer writes its status", "its node groups still have nodes"),
-                "check whether the Cluster Autoscaler still runs",
+                Next("check whether the Cluster Autoscaler still runs"),
                 title="the Cluster Autoscaler is down",
             ),
             "autoscaler-halted": Cause(
@@ -139,7 +139,11 @@ CODES: Final = {
                 title="the Cluster Autoscaler has stopped scaling all node groups",
             ),
             "launch": Cause(_CONDITION, title="{objects} did not become {many:a usable node|usable nodes}"),
-            "node": Cause(_CONDITION, title="new pods are kept off {objects}"),
+            "node": Cause(
+                _CONDITION,
+                Next("check the machine, and read the log of its kubelet"),
+                title="new pods are kept off {objects}",
+            ),
             "volume-in-use": Cause(
                 "a pod of {by} has that volume on another node",
                 replicas.FREE_VOLUME,
@@ -149,7 +153,10 @@ CODES: Final = {
             "drain": Cause(_NO_EVICTION, eviction.OPEN_BUDGET, title=_NO_DRAIN, fault=faults.DRAIN),
             "drain-unhealthy": Cause(
                 (_NO_EVICTION, "only {healthy} of its {pods:pod} {healthy:is|are} healthy"),
-                "get the other pods of {by} ready, and keep the budget, which protects those that are left",
+                Next(
+                    "find out why the other pods of {by} are not ready, and keep the budget, which protects the rest",
+                    "kubectl get pods -n {namespace}",
+                ),
                 title=_NO_DRAIN,
                 fault=faults.DRAIN,
             ),
@@ -157,7 +164,7 @@ CODES: Final = {
             "deleting-budget": Cause(_NO_EVICTION, eviction.OPEN_BUDGET, title=_DRAINING, fault=faults.DRAIN),
             "shared-selector": Cause(
                 "its selector also matches the pods of {by}",
-                "find a label that only its own pods have, for a new workload with that selector",
+                Next("find a label that only its own pods have, for a new workload with that selector"),
                 title="{object} stays at its maxReplicas below its target",
                 traits=Trait.CONCLUSIVE,
                 fault=faults.AT_MAXIMUM,
@@ -179,7 +186,7 @@ CODES: Final = {
             ),
             "cordoned": Cause(
                 "{many:it is|they are} cordoned: spec.unschedulable is true",
-                "run `kubectl uncordon` if the maintenance is over",
+                Next("check whether the maintenance is over, and only `kubectl uncordon` is missing"),
                 title="{objects} cannot take new pods",
                 fault=faults.DRAIN,
             ),
@@ -193,18 +200,18 @@ CODES: Final = {
         causes={
             "misnamed": Cause(
                 ("its scaleTargetRef names {target}, which does not exist", "{meant} has no autoscaler"),
-                "point it at {meant}",
+                Next("check whether it should point at {meant}"),
             ),
             "similar": Cause(
                 (
                     "its scaleTargetRef names {target}, which does not exist",
                     "{meant} has a similar name, and no autoscaler",
                 ),
-                "correct scaleTargetRef if its workload has been renamed",
+                Next("check whether its workload has been renamed"),
             ),
             "absent": Cause(
                 "its scaleTargetRef names {target}, which does not exist",
-                "delete the autoscaler if its workload is gone for good",
+                Next("check whether its workload is gone for good"),
             ),
         },
         traits=Trait.BROKEN | Trait.NOT_SCALING | Trait.OF_ONE_MOMENT,

@@ -14,6 +14,7 @@ from stowplan_autoscaling.inputs.keys import Key
 from stowplan_autoscaling.results.report import Finding, FindingAction
 from stowplan_autoscaling.spec.errors import some_of
 
+from .causes.cause import Next
 from .templates import as_sentence, capitalized, fields_of, fill, named, number_range
 
 if TYPE_CHECKING:
@@ -174,6 +175,8 @@ def _still_kept(found: Finding, fields: Mapping[str, Any]) -> str:
     """Return the clause on the nodes that another cause keeps too."""
     if is_kept_anyway(found):
         return f"removing this cause alone frees no node, because {fields['also_kept']}"
+    if found.evidence.get("further"):
+        return fill("another cause would still keep {further:more node}", fields)
     return fill("{shared:node} would still stay for another reason", fields) if found.evidence.get("shared") else ""
 
 
@@ -203,24 +206,47 @@ def _fields(found: Finding, seeds: Sequence[Finding]) -> dict[str, Any]:
 
 
 def action_of(found: Finding) -> FindingAction | None:
-    """Return the action that a finding's fix, edits and trial amount to. An edit that failed leaves none."""
+    """Return the action of a finding's fix, edits and trial. A failed or untried edit leaves none."""
     if not found.fix or found.trial == "failed":
         return None
     if found.edits:
         return FindingAction(label="Fix" if found.trial == "fixed" else "Try", text=as_sentence(found.fix))
+    if _is_untried_edit(found):
+        return None
     return FindingAction(label="Next", text=as_sentence(found.fix), command=_next_command(found))
+
+
+def _has_catalog_fix(found: Finding) -> bool:
+    """Return whether a finding has the fix of a cause that this release knows, and no advice of its own."""
+    code = all_codes().get(found.code)
+    return code is not None and "advice" not in found.evidence and (not found.cause or found.cause in code.causes)
+
+
+def _is_untried_edit(found: Finding) -> bool:
+    return _has_catalog_fix(found) and not isinstance(fix_of(found), Next)
 
 
 def _next_command(found: Finding) -> str:
     """Return the command of a `Next`. Besides the texts of the evidence, it may use the first object's `namespace`."""
-    code = all_codes().get(found.code)
-    if code is None or "advice" in found.evidence or (found.cause and found.cause not in code.causes):
+    if not _has_catalog_fix(found):
         return ""
     fields = {name: shlex.quote(value) for name, value in found.evidence.items() if isinstance(value, str) and value}
     if found.objects:
         fields["namespace"] = shlex.quote(Key.parse(found.objects[0]).namespace or "default")
     command = fix_of(found).command
     return fill(command, fields) if _is_known(command, fields) else ""
+
+
+def as_predicted(found: _Found) -> _Found:
+    """Return a finding of a change's runs with the title that says what would happen, if its code has one."""
+    code = all_codes().get(found.code)
+    if code is None or not code.predicted_title or not found.title:
+        return found
+    cause = code.causes.get(found.cause)
+    if cause is not None and cause.title:
+        return found
+    fields = _fields(found, [found]) | {"objects": named(found.objects)}
+    return replace(found, title=capitalized(fill(code.predicted_title, fields)))
 
 
 def brief_of(found: Finding) -> str:
@@ -277,6 +303,3 @@ def kept_because(cause: str, objects: Sequence[str], detail: str) -> str:
     """Return the clause that follows "because", for a cause of the finding node-kept."""
     clause = all_codes()["node-kept"].causes[cause].why[0]
     return filled(clause, Finding(objects=tuple(objects), evidence={"detail": detail}))
-
-
-kept_by = kept_because

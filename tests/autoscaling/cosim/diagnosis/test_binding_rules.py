@@ -90,7 +90,7 @@ PENDING = {
     "host-port": (on_nodes(web(3, {"ports": [{"containerPort": 80, "hostPort": 80}]})), "hostPort 80", True),
     "no-room": (
         on_nodes(web(3, requesting(cpu="3"))),
-        "requests 3 cpu, and the nearest node that it could use has 1",
+        "requests 3 cpu, and even the best node that it could use has only 1",
         False,
     ),
     "too-large": (on_nodes(web(1, requesting(memory="20Gi"))), "request of container main from 20Gi", True),
@@ -145,7 +145,7 @@ UNDONE = {
         beside_full(large(), {"unschedulable": True}, {"cpu": "2"}),
         "has 1 free",
     ),
-    "stray-taint": (beside_full(large(), {"taints": [MAINTENANCE]}), "remove the taint maintenance:NoSchedule from c"),
+    "stray-taint": (beside_full(large(), {"taints": [MAINTENANCE]}), "maintenance:NoSchedule is still needed on c"),
     "no-room, beside a dedicated node": (beside_full(large(), {"taints": [GPU]}, {"cpu": "16"}), "has 1 free"),
     "taint, of the only node with a GPU": (
         beside_full(web(1, {"resources": {"limits": ONE_GPU}}), {"taints": [GPU]}, ONE_GPU | {"cpu": "16"}),

@@ -20,7 +20,7 @@ from stowplan_autoscaling.loading.manifests import Manifest
 from stowplan_autoscaling.loading.owners import at, entries
 from stowplan_autoscaling.results.hpa_history import USUAL_TARGET
 
-from .cause import Cause, Fix
+from .cause import Cause, Fix, Next
 from .traits import Trait
 
 _KINDS: Final = ("HorizontalPodAutoscaler", "ScaledObject")
@@ -123,7 +123,7 @@ _DROP_METRIC: Final = on_objects(
 )
 RAISE_MAXIMUM: Final = Fix("raise maxReplicas", _higher_maximum)
 LOWER_MINIMUM: Final = Fix("lower minReplicas", _lower_minimum)
-NO_REPLICAS: Final = "remove spec.replicas from the manifest"
+NO_REPLICAS: Final = Next("remove spec.replicas from the manifest, and plan again")
 RESUME: Final = Fix("remove its annotation {said}", on_objects(["ScaledObject", "ScaledJob"], _resume))
 WARM_UP: Final = "set behavior.scaleUp.stabilizationWindowSeconds above the time in which pods start"
 
@@ -163,7 +163,7 @@ AT_MAXIMUM: Final = {
     ),
     "pods-not-ready": Cause(
         (_READING, "more replicas would not help, since not all of these are ready"),
-        "get its pods ready before raising maxReplicas",
+        Next("find out why its pods are not ready, before raising maxReplicas"),
         traits=Trait.NOT_READY | Trait.KNOCK_ON,
     ),
     "downstream": Cause(
@@ -177,7 +177,7 @@ FAILURES: Final = {
     ),
     "selector": Cause("{error}", "let only one HPA select these pods"),
     "target": Cause("{error}", "correct scaleTargetRef"),
-    "no-metric": Cause("{error}", "have the metrics API serve a metric of this name and selector"),
+    "no-metric": Cause("{error}", Next("check that the metrics API serves a metric of this name and selector")),
 }
 
 FLAPPING: Final = {

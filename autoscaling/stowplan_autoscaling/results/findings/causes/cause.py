@@ -20,8 +20,9 @@ ForNeed = Callable[["Need"], str]
 class Fix:
     """The edits that may remove a cause, the best one first.
 
-    `advice` words an edit that has no words of its own, and is never shown in place of one. Without proposers, it is
-    a step that no run can take. With `is_tried`, an edit is offered only if the pods find nodes with it.
+    `advice` words an edit that has no words of its own, and is never shown in place of one. Without proposers, no
+    run can try it, so only JSON, a drill and the correction of a failed check have it.
+    With `is_tried`, an edit is offered only if the pods find nodes with it.
     """
 
     command = ""
@@ -36,9 +37,9 @@ class Fix:
 
 
 class Next(Fix):
-    """A step that changes nothing. Its command is left out if the evidence lacks one of the fields."""
+    """A step that changes nothing in the cluster. Its command is left out if the evidence lacks one of the fields."""
 
-    def __init__(self, advice: str, command: str) -> None:
+    def __init__(self, advice: str, command: str = "") -> None:
         super().__init__(advice)
         self.command = command
 
@@ -46,7 +47,7 @@ class Next(Fix):
 class Cause:
     """The clauses that say why, and the fix. Each clause becomes a sentence, so it has a subject and one fact.
 
-    A text as `fix` is a step that no run can take. `title` replaces that of the code. A clause of `if_known` is left
+    A text as `fix` is an edit that no run can try. `title` replaces that of the code. A clause of `if_known` is left
     out if the evidence lacks one of its fields.
 
     `shortage` is the cause under which a drill stores a rule that keeps pods Pending.
@@ -79,7 +80,8 @@ class Code:
 
     `title` stands alone, and the clauses of `why` follow those of the cause. `usage_title` replaces the title for
     recorded usage, which has no requests, and `quorum_title` for workloads that need several ready pods. `brief` is
-    the one line of a small finding, if the title does not say enough.
+    the one line of a small finding, if the title does not say enough. `predicted_title` replaces the title in the
+    answer about a change. It has no duration, because the headline states the harm.
 
     With `is_collective`, a run has the finding once per cause, for all objects together, so seeds merge whatever their
     objects are. With `tells_need`, the finding says what its workload needs. `for_need` comes before that of any cause.
@@ -93,6 +95,7 @@ class Code:
     fix: Fix | str = ""
     causes: Mapping[str, Cause] = field(default_factory=dict)
     is_collective: bool = False
+    predicted_title: str = ""
     usage_title: str = ""
     quorum_title: str = ""
     tells_need: bool = False

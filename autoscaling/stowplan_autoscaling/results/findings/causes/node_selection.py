@@ -18,7 +18,7 @@ from stowplan_autoscaling.edits.remedy import (
 from stowplan_autoscaling.loading.owners import at, entries
 from stowplan_autoscaling.supply.pools import ARCH_LABEL, OS_LABEL
 
-from .cause import Cause, Fix
+from .cause import Cause, Fix, Next
 from .constraint import MissingLabel, Untolerated
 from .traits import Trait
 
@@ -119,23 +119,25 @@ REASONS: Final = {
     "windows-only": Cause("the nodes that it could use run Windows, which it does not select"),
     "stray-taint": Cause(
         "the nodes that could take it ({by}) have the taint {said}, which others of their kind lack",
-        "remove the taint {said} from {by}, if it is no longer needed",
+        Next("check whether the taint {said} is still needed on {by}"),
         traits=Trait.LEFT_BEHIND,
         shortage="no-room",
     ),
     "node-condition": Cause(
         "the nodes that could take it have the taint {said}",
-        "repair the condition that this taint stands for",
+        Next("read the node condition that this taint stands for", "kubectl describe nodes"),
         traits=Trait.LEFT_BEHIND,
         shortage="no-room",
     ),
     "cordon": Cause(
         "the nodes that could take it are cordoned ({said})",
-        "uncordon {said}, if the maintenance is over",
+        Next("check whether the maintenance is over, before you uncordon {said}"),
         traits=Trait.LEFT_BEHIND,
         shortage="no-room",
     ),
-    "node-not-ready": Cause("the nodes that could take it are NotReady ({said})", "bring back {said}"),
+    "node-not-ready": Cause(
+        "the nodes that could take it are NotReady ({said})", Next("check the machine and the kubelet of {said}")
+    ),
     "volume": Cause(
         "no node that it could use can have its volume{claims: %}: {said}",
         traits=Trait.HOLDS_ON_NEW_NODES,

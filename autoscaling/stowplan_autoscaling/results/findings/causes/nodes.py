@@ -32,7 +32,7 @@ from stowplan_autoscaling.spec.supply import ClusterAutoscalerSpec
 from stowplan_autoscaling.spec.values import parse_duration
 from stowplan_autoscaling.supply.pools import INSTANCE_TYPE_LABEL, KARPENTER_POOL_LABEL
 
-from .cause import Cause, Fix
+from .cause import Cause, Fix, Next
 from .traits import Trait
 
 _MOST_WEIGHT: Final = 100
@@ -151,7 +151,7 @@ KEPT: Final = {
             "the node autoscaler does not act on {objects}",
             "{nodes:the node has|the nodes have} been spare for much longer than all its timers",
         ),
-        "check that the node autoscaler runs, and read its log",
+        Next("check that the node autoscaler runs, and read its log"),
         traits=Trait.AUTOSCALER_IDLE,
     ),
     "budget-used-up": Cause(

@@ -25,7 +25,7 @@ from stowplan_scheduler.names import ZONE_LABEL
 
 from . import faults, needs, resources, room
 from .autoscalers import RAISE_MAXIMUM, bounds_of
-from .cause import Cause, Fix
+from .cause import Cause, Fix, Next
 from .pod_rules import selector_of, spread
 from .traits import Trait
 
@@ -68,7 +68,7 @@ def _protect(problem: Problem) -> Remedy:
     if spreads:
         text += " with maxSkew: 1, DoNotSchedule, nodeTaintsPolicy: Honor"
         if any(traits_of(workload.kind).revision_label for workload in problem.objects):
-            text += " and matchLabelKeys"
+            text += " and the revision in matchLabelKeys"
     return Remedy(settings=[*counts, *spreads], added=budgets, text=text)
 
 
@@ -161,7 +161,9 @@ REASONS: Final = {
         "a new pod cannot attach the ReadWriteOnce volume of {claims}, which a pod of {by} has on another node",
         FREE_VOLUME,
     ),
-    "not-starting": Cause("the kubelet reports: {said}", "repair what keeps its containers from becoming ready"),
+    "not-starting": Cause(
+        "the kubelet reports: {said}", Next("find out what keeps its containers from becoming ready")
+    ),
 }
 
 OUTAGES: Final = {
@@ -219,7 +221,7 @@ OUTAGES: Final = {
     "not-created": Cause("no pod could be created{detail: (%)}", traits=Trait.REFUSED, fault=faults.NOT_CREATED),
     "not-started": Cause(
         "its pods did not finish starting{detail: (%)}",
-        "check the image, the init containers and the start-up time",
+        Next("check the image, the init containers and the start-up time"),
         traits=Trait.NOT_READY | Trait.CRASH,
         fault=faults.CONTAINERS,
     ),
@@ -289,7 +291,7 @@ SHORTAGES: Final = {
 FAILED_REQUESTS: Final = {
     "cold-start": Cause(
         "they arrived before its first pod was serving",
-        "if this was the start of the run, set spec.settle",
+        Next("if this was the start of the run, set spec.settle"),
     ),
     "no-readiness-probe": Cause("pods were Ready and got traffic before they could answer", "add a readiness probe"),
     "oom": resources.OOM,

@@ -231,7 +231,7 @@ REASONS: Final = {
     ),
     "launches-nothing": Cause("only a new node of {pool} could help, and {said}"),
     "no-room": Cause(
-        "a pod requests {asked} {resource}, and the nearest node that it could use has {room} free",
+        "a pod requests {asked} {resource}, and even the best node that it could use has only {room} free",
         Fix(
             "make room for the pods",
             old_pod_first,
@@ -284,8 +284,10 @@ REASONS: Final = {
     "out-of-stock": Cause("the provider had {said}"),
     "no-node": Cause("the node autoscaler adds no node: {said}"),
     "node-launch": Cause("new pods waited {delay:duration} for a node"),
-    "scheduling-gate": Cause("its pods have the scheduling gate {said}", "have the gate's controller remove it"),
-    "no-scheduler": Cause("no scheduler is named {said}", "set schedulerName to a scheduler that runs"),
+    "scheduling-gate": Cause(
+        "its pods have the scheduling gate {said}", Next("check the controller that should remove the gate")
+    ),
+    "no-scheduler": Cause("no scheduler is named {said}", Next("check that schedulerName names a scheduler that runs")),
     "filter": Cause("{by} rejects every node with room: {said}"),
 }
 
@@ -307,7 +309,7 @@ SHORTAGES: Final = {
     ),
     "max-pods": Cause("the nodes have no pod slots or IPs left", traits=Trait.LACKS_CAPACITY | Trait.NEEDS_MORE_NODES),
     "volume": Cause(
-        "their volumes are tied to a node or zone",
+        "the volume of each is tied to a node or zone",
         Fix(_REPLICATE, for_need=needs.instead_of_replication),
         traits=Trait.OWN_DESIGN,
     ),
