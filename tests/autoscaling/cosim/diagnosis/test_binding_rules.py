@@ -90,7 +90,7 @@ PENDING = {
     "host-port": (on_nodes(web(3, {"ports": [{"containerPort": 80, "hostPort": 80}]})), "hostPort 80", True),
     "no-room": (
         on_nodes(web(3, requesting(cpu="3"))),
-        "requests 3 cpu, and even the best node that it could use has only 1",
+        "requests 3 cpu, and even the best node that it could use has 1",
         False,
     ),
     "too-large": (on_nodes(web(1, requesting(memory="20Gi"))), "request of container main from 20Gi", True),

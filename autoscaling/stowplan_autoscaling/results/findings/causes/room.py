@@ -231,7 +231,7 @@ REASONS: Final = {
     ),
     "launches-nothing": Cause("only a new node of {pool} could help, and {said}"),
     "no-room": Cause(
-        "a pod requests {asked} {resource}, and even the best node that it could use has only {room} free",
+        "a pod requests {asked} {resource}, and even the best node that it could use has {room} free",
         Fix(
             "make room for the pods",
             old_pod_first,
