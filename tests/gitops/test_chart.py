@@ -10,7 +10,7 @@ import stowplan_scheduler
 from deploy.linter import lint
 from deploy.manifests import read
 from gitops.helm import CHART, DEPLOY, HelmError, helm, kustomized, rendered
-from stowplan_operator.cli.operator import operator
+from support.commands import command_context
 
 NO_CRDS = {"crds": {"enabled": False}}
 OPERATOR = "Deployment stowplan-system/stowplan-operator"
@@ -24,7 +24,7 @@ def pod_of(objects):
 
 def flags_of(container):
     """The operator's flags, parsed by the operator itself."""
-    return operator.make_context("operator", container["args"][1:]).params
+    return command_context("operator", container["args"][1:]).params
 
 
 @pytest.mark.parametrize(

@@ -13,8 +13,8 @@ from deploy.manifests import grants
 from gitops.helm import DEPLOY, REPOSITORY, HelmError, kustomized, rendered
 from stowplan_operator.api.pool_rights import KWOK_POOLS, POOL_DRAINS, POOLS, scale_rights
 from stowplan_operator.api.rights import WITHOUT_SCHEDULER
-from stowplan_operator.cli.operator import operator
 from stowplan_operator.handlers.simulations.rights import SIMULATION_JOBS, SIMULATION_LIVE, SIMULATION_TTL, SNAPSHOT
+from support.commands import command_context
 from support.expected_grants import expected
 
 pytestmark = pytest.mark.slow
@@ -30,7 +30,7 @@ def operator_grants(values):
 def flags(objects):
     """Raises click's error for a flag that the operator does not know."""
     (container,) = objects["Deployment stowplan-system/stowplan-operator"]["spec"]["template"]["spec"]["containers"]
-    operator.make_context("operator", container["args"][1:])
+    command_context("operator", container["args"][1:])
     return container["args"]
 
 

@@ -9,7 +9,8 @@ from click.testing import CliRunner
 
 from stowplan_operator.cli import cli
 from stowplan_operator.cli.options.repeating import repeated_options
-from stowplan_operator.cli.plan import INPUT_NAMES, plan
+from stowplan_operator.cli.plan import INPUT_NAMES
+from support.commands import command_context
 
 
 def planned(folder, *arguments):
@@ -48,5 +49,5 @@ def test_the_printed_command_plans_the_fix(tmp_path, repository):
 def test_a_suggested_command_repeats_the_inputs_without_secrets():
     inputs = "--history 6h --end 2026-12-01T18:00:00Z --cluster-label a=b --context prod".split()
     secrets = ["--prometheus-header", "Key: hunter2", "--prometheus-url", "https://me:hunter2@example.com"]
-    repeated = repeated_options(plan.make_context("plan", [*inputs, *secrets, "--seeds", "3"]), INPUT_NAMES)
+    repeated = repeated_options(command_context("plan", [*inputs, *secrets, "--seeds", "3"]), INPUT_NAMES)
     assert sorted(repeated) == sorted([*inputs, "--prometheus-header", "...", "--prometheus-url", "..."])

@@ -25,8 +25,7 @@ def test_the_two_shortcuts_of_plan_stand_side_by_side_among_the_first_options():
 
 @pytest.mark.parametrize("word", ["--all-rows", "--max-input", "--executor", "misses-a-limit"])
 def test_only_the_full_help_has_what_is_rarely_needed(word):
-    flags = "--help", "--help-all"
-    first, full = (CliRunner().invoke(cli, ["plan", flag], terminal_width=300).stdout for flag in flags)
+    first, full = (CliRunner().invoke(cli, ["plan", flag], terminal_width=300).stdout for flag in ("-h", "--help-all"))
     assert word not in first
     assert word in full
     assert "--help-all" in first

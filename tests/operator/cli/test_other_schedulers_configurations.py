@@ -6,7 +6,7 @@ import pytest
 import yaml
 from click.testing import CliRunner
 
-from stowplan_operator.cli.profile import profile
+from stowplan_operator.cli import cli
 from stowplan_operator.worker.configuration import parse_configuration
 
 HEAD = {"apiVersion": "kubescheduler.config.k8s.io/v1", "kind": "KubeSchedulerConfiguration"}
@@ -25,7 +25,7 @@ def hami(**transport):
 
 
 def run(*arguments, document):
-    return CliRunner().invoke(profile, [*arguments, "-"], input=yaml.safe_dump(document))
+    return CliRunner().invoke(cli, ["profile", *arguments, "-"], input=yaml.safe_dump(document))
 
 
 @pytest.mark.parametrize(

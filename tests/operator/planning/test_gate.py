@@ -13,7 +13,7 @@ from stowplan_autoscaling.experiment.cell import folder_of
 from stowplan_autoscaling.experiment.comparison import Ruling
 from stowplan_autoscaling.experiment.measuring import read_measures, write_measures
 from stowplan_autoscaling.experiment.runner import InProcess
-from stowplan_operator.cli.compare import compare as compare_command
+from stowplan_operator.cli import cli
 from stowplan_operator.cli.options.gate import max_cost_increase_option
 from stowplan_operator.planning.gate import cost_objections, statuses_of, tripped
 from support.simulations import write
@@ -57,7 +57,7 @@ def dearer(tmp_path_factory):
     ],
 )
 def test_cost_is_no_harm_and_has_its_own_threshold(dearer, option, code):
-    result = CliRunner().invoke(compare_command, [*dearer, option])
+    result = CliRunner().invoke(cli, ["compare", *dearer, option])
     assert result.exit_code == code, result.stderr
     assert [each["kind"] for each in json.loads(result.stdout)["rulings"]] == ["price"]
 

@@ -71,4 +71,4 @@ def test_the_first_limit_is_one_that_does_harm(tmp_path):
     """The example's worker is at its maximum for longer than the storefront, and its messages are still in time."""
     options = "plan --example --set deploy/*/*:load=2x --seeds 1 -j1 --no-report -q --results"
     text = " ".join(CliRunner().invoke(cli, [*options.split(), str(tmp_path)]).output.split())
-    assert "bookshop/storefront stayed at maxReplicas" in text.partition("First limit")[2].partition("Try")[0]
+    assert "bookshop/storefront would stay at maxReplicas" in text.partition("First limit")[2].partition("Try")[0]
