@@ -32,7 +32,7 @@ def test_growth_names_the_maximum_that_it_meets_and_writes_no_patch(write):
 
 def test_the_limit_of_the_nodes_comes_before_that_of_the_replicas(write):
     text = answer(write, "hpa/web:load=6x", workload("large", cpu="6"))
-    assert "cpu, and the nearest node" in text.partition("First limit")[2].partition("Try")[0]
+    assert "cpu, and even the best node" in text.partition("First limit")[2].partition("Try")[0]
 
 
 def test_a_load_that_is_not_known_cannot_be_multiplied(write):

@@ -559,7 +559,7 @@ def test_nodes_are_no_limit_of_growth_where_the_provider_creates_them(labels, ve
     dump.add(autoscaler("web", 4, "900m"))
     found, text = plan(dump, "--set", "deploy/web:load=3x")
     assert found == verdict, text
-    assert ("the nearest node" in text) == (not labels), text
+    assert ("the best node" in text) == (not labels), text
 
 
 def test_that_gap_excuses_no_other_harm():
