@@ -98,7 +98,7 @@ test-slow: bytecode ## the real control plane and oracles, and every third case 
 	@$(PYTEST) -m "not (smoke or exhaustive or further_case or $(QUICK))" $(PYTEST_ARGS)
 
 .PHONY: test-slow-rest
-test-slow-rest: bytecode ## the other cases of the long simulations and the browser's tests
+test-slow-rest: bytecode ## the longest trials, and the other cases of the long simulations and the browser's tests
 	@$(PYTEST) -m "further_case and not exhaustive" $(PYTEST_ARGS)
 
 .PHONY: test-all

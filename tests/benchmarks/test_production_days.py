@@ -20,6 +20,7 @@ from support.prometheus import PROMETHEUS, program
         pytest.param("downscaler+created+request-edit+external-average+two-ksm/stage", marks=pytest.mark.exhaustive),
     ],
 )
+@pytest.mark.further_case
 def test_plan_is_right_about_a_messy_hour(trial):
     program(PROMETHEUS)
     command = [sys.executable, Path(__file__).with_name("production_days.py"), trial]

@@ -108,6 +108,7 @@ def test_argo_cd_knows_every_field_of_the_example_application(tmp_path):
 @pytest.mark.slow
 @pytest.mark.timeout(1200)
 @pytest.mark.usefixtures("rig")
+@pytest.mark.further_case
 def test_the_real_controller_syncs_from_git(tmp_path):
     for name in ("argocd", "redis-server", "helm", "kustomize"):
         program(name)

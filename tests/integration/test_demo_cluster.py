@@ -27,6 +27,7 @@ def demo(repository: Path, folder: Path, **variables: str) -> subprocess.Complet
 
 @pytest.mark.rig
 @pytest.mark.slow
+@pytest.mark.further_case
 def test_the_bookshop_s_pods_are_placed_by_its_profile_beside_kube_scheduler_s(
     rig: Path, repository: Path, tmp_path: Path
 ) -> None:

@@ -50,6 +50,7 @@ def test_the_suite_runs_against_the_cluster_of_a_kubeconfig_and_says_what_it_ski
 
 @pytest.mark.rig
 @pytest.mark.slow
+@pytest.mark.further_case
 def test_all_that_runs_on_any_cluster_passes_on_one_with_stowplan_in_it(
     rig: Path, repository: Path, tmp_path: Path
 ) -> None:

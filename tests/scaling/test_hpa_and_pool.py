@@ -107,6 +107,7 @@ def test_an_average_over_no_replicas_has_no_value(tmp_path):
     assert values[:2] == ["", "0"]
 
 
+@pytest.mark.further_case
 def test_the_cluster_scales_as_it_was_simulated(rig, kwok, metrics_server, repository, tmp_path):
     prediction = Prediction(tmp_path / "prediction")
     assert prediction.steps == {"web": [4, 2], "consumer": [3, 6]}

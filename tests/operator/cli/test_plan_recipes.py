@@ -22,6 +22,7 @@ def answer(arguments, results):
     return json.loads(done.stdout)
 
 
+@pytest.mark.further_case
 def test_every_recipe_is_evaluated_and_changes_only_its_own_field(tmp_path):
     """They share a directory, so that the unchanged cluster runs once."""
     recipes = re.findall(r"^stowplan (plan --example --set .*)", PAGE.read_text(), re.MULTILINE)

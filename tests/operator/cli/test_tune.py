@@ -199,6 +199,7 @@ def test_the_sizing_rule_is_safer_than_the_percentile_rule_on_real_usage(shared_
 @pytest.mark.oracle
 @pytest.mark.slow
 @pytest.mark.usefixtures("oracle")
+@pytest.mark.further_case
 def test_the_real_controllers_confirm_the_advice_for_a_hot_pod_and_a_starved_service(tmp_path):
     recording = Recording(tmp_path, ["hot-pod", "memory-limit", "istio", "starved"])
     with recording.served() as url:

@@ -215,6 +215,7 @@ def test_the_reach_follows_budgets_and_hard_placement_rules_in_both_directions(t
 
 
 @pytest.mark.slow
+@pytest.mark.further_case
 def test_a_small_run_decides_its_share_and_passes_no_gate_that_the_nodes_fail(tmp_path):
     """`make test-small-run` asks 200 such cases. These are of the clusters that run fastest."""
     results = [ask(case, tmp_path) for case in (12, 15, 22, 35, 42, 51, 72, 114)]

@@ -159,6 +159,7 @@ def test_an_anonymized_recording_keeps_the_queues_and_hides_their_names(recordin
     assert not [name for name in (b"invoices", b"orders", b"exports", b"jobs_total") if name in written]
 
 
+@pytest.mark.further_case
 def test_tune_saves_replicas_within_the_stated_wait(recording, tmp_path):
     only = "--only=shop/rabbit", "--only=shop/calm"
     answer = ask("tune", recording, tmp_path, *only, "--keep=cpu", "--keep=memory", "--budget=9m")
