@@ -211,6 +211,8 @@ def action_of(found: Finding) -> FindingAction | None:
         return None
     if found.edits:
         return FindingAction(label="Fix" if found.trial == "fixed" else "Try", text=as_sentence(found.fix))
+    if "adds_object" in found.evidence:
+        return FindingAction(label="Next", text=as_sentence(f"simulate this from a file: {found.fix}"))
     if _is_untried_edit(found):
         return None
     return FindingAction(label="Next", text=as_sentence(found.fix), command=_next_command(found))
