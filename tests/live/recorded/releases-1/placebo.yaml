@@ -1,0 +1,1 @@
+{"apiVersion": "kubescheduler.config.k8s.io/v1", "kind": "KubeSchedulerConfiguration", "leaderElection": {"leaderElect": false}, "profiles": [{"schedulerName": "placebo"}]}
