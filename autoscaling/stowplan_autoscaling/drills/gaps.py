@@ -25,6 +25,7 @@ from stowplan_autoscaling.results.report import NodeShare, Recovery, WorkloadHar
 from stowplan_autoscaling.spec.errors import some_of
 from stowplan_autoscaling.spec.gaps import EVERY_WORKLOAD, NODES, applies, new_gap
 from stowplan_autoscaling.spec.recording import Gap, RecordingSpec
+from stowplan_autoscaling.terms import Term
 
 if TYPE_CHECKING:
     from stowplan_autoscaling.loading.load import LoadedSimulation
@@ -77,13 +78,13 @@ def _operator_budgets(loaded: LoadedSimulation, recovery: Recovery) -> Iterator[
         is_custom = each.workload in uncontrolled and Key.parse(each.workload).kind not in {"Pod", *JOBS, *REPLICATED}
         if helper and any(helper in one.name for one in loaded.of("Deployment")):
             reason = f"{each.object} allows no eviction, and {helper}, which moves its pods, is not simulated"
-            remedy = "drill with a copy of the budget in -f that allows one eviction"
+            remedy = f"drill with a copy of the budget in {Term.MANIFESTS} that allows one eviction"
             yield new_gap("operator-unknown", reason, remedy=remedy, workloads=[each.workload])
         elif (is_owned or selects_role or is_custom or need.manager == each.workload) and not need.is_understood:
             reason = f"{each.object} allows no eviction, unless an operator steps in"
             remedy = (
-                "if it does, drill with a copy of the budget in -f that allows one eviction; if not, annotate the pods "
-                f"with {MIN_READY}"
+                f"if it does, drill with a copy of the budget in {Term.MANIFESTS} that allows one eviction; "
+                f"if not, annotate the pods with {MIN_READY}"
             )
             yield new_gap("operator-unknown", reason, remedy=remedy, workloads=[each.workload])
 

@@ -9,6 +9,7 @@ from stowplan_autoscaling.inputs.needs import Need
 from stowplan_autoscaling.results.notes import Note, note
 from stowplan_autoscaling.results.report import Recovery
 from stowplan_autoscaling.spec.errors import some_of
+from stowplan_autoscaling.terms import Term
 
 from .result import DRAIN, DrillResult
 
@@ -106,7 +107,7 @@ def notes(short_before: Sequence[str], runs: Mapping[str, Sequence[Recovery]], f
         yield note("short-before", text, is_decisive=True)
     if "traffic" in runs and factor is None:
         text = "the result of the traffic drill is that of 10% more load"
-        yield note("default-factor", text, remedy="ask about more with --factor", is_decisive=True)
+        yield note("default-factor", text, remedy=f"ask about more with {Term.FACTOR}", is_decisive=True)
     if any(each.ended_instances for each in recoveries):
         hanging = "if it only hangs, its pods are evicted after 5 min, and those of a StatefulSet wait for the deletion"
         yield note("node-deleted", "the cloud deletes the Node of a lost instance", hanging)

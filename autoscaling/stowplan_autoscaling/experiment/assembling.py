@@ -26,6 +26,7 @@ from stowplan_autoscaling.spec.measures import (
     measure_of,
     split_metric,
 )
+from stowplan_autoscaling.spec.option_terms import terms_of
 from stowplan_autoscaling.spec.selection import is_selected
 from stowplan_scheduler import __version__
 from stowplan_scheduler.timestamps import format_time
@@ -158,8 +159,9 @@ def report_of(
         for name in changed
     }
     footprints = {name: [run.footprints or {} for run in own] for name, own in runs.items()}
-    coverage = coverage_of(whole, changed, backtest, saving, of_runs, footprints=footprints)
-    notes = notes_of(whole, bands, change_assumptions(whole, changed, bands, runs), is_estimate=is_estimate)
+    with terms_of(whole.first.simulation):
+        coverage = coverage_of(whole, changed, backtest, saving, of_runs, footprints=footprints)
+        notes = notes_of(whole, bands, change_assumptions(whole, changed, bands, runs), is_estimate=is_estimate)
     nodes = nodes_of_today(plan) if spec.recording else ()
     report = ComparisonReport(
         schema=SCHEMA,

@@ -5,8 +5,6 @@ from __future__ import annotations
 from collections.abc import Iterator, Sequence
 from typing import TYPE_CHECKING, Final
 
-from msgspec.structs import replace
-
 from stowplan_autoscaling.inputs.keys import Key
 from stowplan_autoscaling.loading.placeholders import placeholders_of
 from stowplan_autoscaling.loading.providers.charges import other_charges
@@ -15,8 +13,8 @@ from stowplan_autoscaling.results.notes import Note, note
 from stowplan_autoscaling.spec.errors import some_of
 from stowplan_autoscaling.spec.measures import split_metric
 from stowplan_autoscaling.spec.node_pools import BootTime
-from stowplan_autoscaling.spec.option_terms import worded_for
 from stowplan_autoscaling.spec.timeline import LoseNode
+from stowplan_autoscaling.terms import Term, field_advice
 
 from .judging.outcomes import FOOTPRINT
 from .wording import seconds, share_of
@@ -32,23 +30,16 @@ _MORE: Final = 1.01
 
 def notes_of(plan: Plan, bands: Bands, of_changes: Sequence[Note], *, is_estimate: bool) -> tuple[Note, ...]:
     """Return the notes, the most consequential first. `is_estimate` says that a run paid an estimated price."""
-    simulation, recording = plan.first.simulation, plan.first.spec.recording
+    recording = plan.first.spec.recording
     of_input = [note("input-warning", text, is_decisive=True) for text in recording.notes] if recording else []
-    return tuple(
-        replace(
-            found,
-            clauses=tuple(worded_for(simulation, clause) for clause in found.clauses),
-            remedy=worded_for(simulation, found.remedy),
-        )
-        for found in (*of_changes, *of_input, *_general(plan, bands, is_estimate=is_estimate))
-    )
+    return *of_changes, *of_input, *_general(plan, bands, is_estimate=is_estimate)
 
 
 def _general(plan: Plan, bands: Bands, *, is_estimate: bool) -> Iterator[Note]:
     spec = plan.first.spec
     yield from _unpaid_savings(plan, bands)
     if is_estimate:
-        yield note("prices", "prices are estimates", remedy="use your own with plan --prices or spec.prices.file")
+        yield note("prices", "prices are estimates", remedy=f"use your own with {Term.PRICES}")
     if spec.recording is not None and (charges := other_charges(plan.first.objects)):
         yield note("other-charges", f"the cost is that of the nodes alone, without {' or '.join(charges)}")
     if (frozen := plan.first.frozen) and frozen.is_notable:
@@ -57,7 +48,7 @@ def _general(plan: Plan, bands: Bands, *, is_estimate: bool) -> Iterator[Note]:
     placeholders = {name for each in plan.loaded.values() for name in placeholders_of(each)}
     if shrunk := _shrunk_without_load(plan, bands, placeholders):
         no_load = f"no load is modelled for {some_of(shrunk)}, so fewer replicas show no harm"
-        yield note("no-load", no_load, remedy="add it to spec.demand")
+        yield note("no-load", no_load, remedy=field_advice("add it to spec.demand"))
     if spec.recording is not None:
         yield from _spot_rate(plan, bands)
         yield from _boot_time(plan, bands)
@@ -84,7 +75,7 @@ def _spot_rate(plan: Plan, bands: Bands) -> Iterator[Note]:
             f"spot nodes{f' beyond the recorded {timeline.spot_nodes}' * bool(timeline.spot_nodes)} are interrupted "
             f"{spec.provider.spot.interruptions_per_hour:.2g} times per node-hour, "
             f"{'as in the window' if is_recorded else 'an assumed rate'}",
-            remedy="set spec.provider.spot.interruptionsPerHour",
+            remedy=field_advice("set spec.provider.spot.interruptionsPerHour"),
         )
 
 
@@ -97,7 +88,7 @@ def _boot_time(plan: Plan, bands: Bands) -> Iterator[Note]:
             "boot-time",
             f"a new node is assumed to register {seconds(boot.median / 1e9)} after its launch, because too few "
             "scale-ups show the real time. If it takes longer, so do the waits",
-            remedy="set spec.provider.boot.median",
+            remedy=field_advice("set spec.provider.boot.median"),
         )
 
 

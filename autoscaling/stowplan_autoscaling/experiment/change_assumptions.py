@@ -17,6 +17,7 @@ from stowplan_autoscaling.prices.hardware import traits_of_name
 from stowplan_autoscaling.results.notes import Note, note
 from stowplan_autoscaling.spec.errors import some_of
 from stowplan_autoscaling.spec.group_edits import GroupEdit
+from stowplan_autoscaling.terms import Term, field_advice
 from stowplan_scheduler.config import default_configuration
 from stowplan_scheduler.quantity import NANOS, parse_quantity
 
@@ -102,7 +103,9 @@ def _scheduler(before: LoadedSimulation, after: LoadedSimulation) -> Iterator[No
     is_changed = bool(rerouted) or before.scheduler.profiles != after.scheduler.profiles
     is_assumed = not before.knows_scheduler and default_configuration().profiles[0] in before.scheduler.profiles
     if is_changed and is_assumed and before.spec.recording is not None:
-        yield note("scheduler", "kube-scheduler runs its default profile", remedy="if not, pass --scheduler-config")
+        yield note(
+            "scheduler", "kube-scheduler runs its default profile", remedy=f"if not, give its own with {Term.PROFILES}"
+        )
     old, new = (
         {candidate.scheduler_name for candidate in side.spec.candidates if candidate.name == side.candidate}
         for side in (before, after)
@@ -179,7 +182,7 @@ def _spot(loaded: LoadedSimulation, before: Mapping[str, float], after: Mapping[
         yield note(
             "spot-interruptions",
             f"spot instances make up {share_of(share)} of the cost, and the run has no interruptions",
-            remedy="set spec.provider.spot.interruptionsPerHour, or lose them with `stowplan drill`",
+            remedy=field_advice("set spec.provider.spot.interruptionsPerHour, or ") + "lose them with `stowplan drill`",
         )
 
 

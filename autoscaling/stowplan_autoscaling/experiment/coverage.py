@@ -13,8 +13,8 @@ from stowplan_autoscaling.results.backtest import Backtest, BacktestFigure
 from stowplan_autoscaling.results.coverage import ChangeCoverage, Coverage, GapReport, LoadCoverage
 from stowplan_autoscaling.spec.errors import some_of
 from stowplan_autoscaling.spec.gaps import new_gap
-from stowplan_autoscaling.spec.option_terms import gap_worded_for
 from stowplan_autoscaling.spec.recording import Gap, RecordingSpec
+from stowplan_autoscaling.terms import field_advice
 
 from .misfits import Runs, could_change_verdict, missed_peaks
 from .wait_backtest import wait_gap
@@ -111,10 +111,7 @@ def coverage_of(
             for name, change in changes.items()
             if change.is_affected_by(gap) or (change.is_cluster_wide and backtest.displaces_work)
         ]
-    gaps = [
-        report_of(gap_worded_for(plan.first.simulation, gap), names, fault_behind(gap, plan) if names else None)
-        for gap, names in blocked.items()
-    ]
+    gaps = [report_of(gap, names, fault_behind(gap, plan) if names else None) for gap, names in blocked.items()]
     replayed = recording.replayed
     return Coverage(
         change=tuple(
@@ -255,7 +252,7 @@ def _unknown_usage(change: Changes, loaded: LoadedSimulation) -> Iterator[Gap]:
             yield new_gap(
                 "usage-unknown",
                 f"no {word} usage was recorded for {some_of(names, 2)}, so {harm} cannot be predicted",
-                remedy=f"plan with a Prometheus that has {series}, or add the usage to spec.demand",
+                remedy=f"plan with a Prometheus that has {series}" + field_advice(", or add the usage to spec.demand"),
                 workloads=names,
             )
 

@@ -99,8 +99,7 @@ def scalings(
             out.gap(
                 "workload-idle",
                 "{} had no replicas in the window",
-                "choose another window (--end, --history)",
-                each.key,
+                about=each.key,
             )
         if is_new.any():
             # The first value makes the start independent of the replicas in the snapshot.

@@ -7,6 +7,7 @@ from collections.abc import Sequence
 from typing import Final
 
 from stowplan_autoscaling.inputs.errors import InputError
+from stowplan_autoscaling.terms import Term
 
 from .history import History, Signal
 from .output import Output
@@ -42,9 +43,9 @@ def check_one_cluster(objects: Sequence[Object], history: History, out: Output) 
         value = own[0].label(label)
         if all(each.label(label) == value for each in own) and all(each.label(label) != value for each in others):
             choice = shlex.quote(f"{label}={value}")
-            raise InputError("history", "", "", f"holds several clusters ({found}): use --cluster-label {choice}")
+            raise InputError("history", "", "", f"holds several clusters ({found}): use {Term.CLUSTER_LABEL} {choice}")
     if count >= _MANY * (count + len(names)):
         out.warn(
             f"history: {found}: if Prometheus holds several clusters their load is added up, so choose one with "
-            "--cluster-label. Otherwise choose an --end nearer to the snapshot"
+            f"{Term.CLUSTER_LABEL}. Otherwise move {Term.END} nearer to the snapshot"
         )

@@ -8,6 +8,7 @@ from enum import Enum, StrEnum
 from typing import Final, NamedTuple
 
 from stowplan_autoscaling.inputs.scaler_metrics import QUEUE_ARRIVALS, QUEUE_BACKLOG, ScalerMetric
+from stowplan_autoscaling.terms import Term
 
 ANNOTATE: Final = f"annotate the autoscaler with {QUEUE_ARRIVALS} and {QUEUE_BACKLOG}"
 
@@ -140,6 +141,6 @@ def missing_series(metric: ScalerMetric, broker: Broker, facts: Collection[str])
     if Sign.OTHER_EXPORTER in facts:
         return Cause("the series of kminion, Burrow and kafka-lag-exporter are not read by default", ANNOTATE)
     if Sign.OUTSIDE_CLUSTER in facts:
-        problem = "the series of a queue of that name lack the labels of --cluster-label"
+        problem = f"the series of a queue of that name lack the labels of {Term.CLUSTER_LABEL}"
         return Cause(problem, f"add those labels to them, or {ANNOTATE}")
     return Cause(f"Prometheus has no series of {broker.value}'s queues", f"{_NO_EXPORTER[broker]}; or {ANNOTATE}")

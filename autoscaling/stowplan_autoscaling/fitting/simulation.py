@@ -39,6 +39,7 @@ from stowplan_autoscaling.spec.recording import Gap
 from stowplan_autoscaling.spec.simulation import API_VERSION, KIND
 from stowplan_autoscaling.spec.values import parse_duration
 from stowplan_autoscaling.supply.pools import INSTANCE_TYPE_LABEL
+from stowplan_autoscaling.terms import simulation_terms
 
 from .autoscalers import add_metrics, fit_scalers
 from .clock import PRESENT_LOAD_SECONDS as PRESENT_LOAD_SECONDS  # noqa: PLC0414 - programs import it from here
@@ -264,7 +265,8 @@ def fit(
             recorded = _of_history(described, added, trimmed(history, out), loaded, shared, out)
             return _finished(spec | recorded, objects, history, out)
 
-        fitted = kept.get(inputs, fit_history) if kept else fit_history()
+        with simulation_terms(knows_fields=settings.name != WRITTEN_NAME):
+            fitted = kept.get(inputs, fit_history) if kept else fit_history()
     return survey | _with_question(fitted, change, settings, snapshot)
 
 

@@ -10,6 +10,7 @@ import msgspec
 from stowplan_autoscaling.inputs.errors import InputError
 from stowplan_autoscaling.loading.timeline import template_object
 from stowplan_autoscaling.spec.timeline import MOST_CHANGES, Change, PodTemplate, TimelineFile
+from stowplan_autoscaling.terms import Term
 
 from .history import History
 from .output import DATA, Output, timestamp
@@ -32,7 +33,9 @@ def timeline_spec(
     """Return spec.timeline, which is empty if nothing happened. The file has one change per line. Raises InputError."""
     lines = [msgspec.json.encode(each) for each in sorted(changes, key=lambda each: each.at)]
     if len(lines) > MOST_CHANGES:
-        message = f"{len(lines):,} pods and changes to replay, and at most {MOST_CHANGES:,} can be: shorten --history"
+        message = (
+            f"{len(lines):,} pods and changes to replay, and at most {MOST_CHANGES:,} can be: shorten {Term.HISTORY}"
+        )
         raise InputError("history", "", "", message)
     if not lines and not spot_nodes:
         return {}

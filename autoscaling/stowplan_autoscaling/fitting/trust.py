@@ -10,6 +10,7 @@ import numpy as np
 
 from stowplan_autoscaling.inputs.errors import InputError
 from stowplan_autoscaling.inputs.keys import Key
+from stowplan_autoscaling.terms import Term
 
 from .history import History, Signal, held, on_grid
 from .output import Output, duration, timestamp
@@ -37,7 +38,7 @@ def trimmed(history: History, out: Output) -> History:
         start = end = history.start
     if end - start < SHORTEST:
         message = f"only {duration(end - start)} of the window have CPU data and {duration(SHORTEST)} are needed"
-        raise InputError("history", "", "", f"{message}: check --end and --history")
+        raise InputError("history", "", "", f"{message}: check the window ({Term.WINDOW})")
     if (start, end) != (history.start, history.end):
         out.warn(
             f"history: there is data only from {timestamp(start)} to {timestamp(end)}, so the run covers "

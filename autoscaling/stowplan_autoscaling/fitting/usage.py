@@ -84,8 +84,7 @@ def usage_entries(
                 "memory-assumed-flat",
                 "the history does not show whether memory per pod of {} falls with more replicas, so the run assumes "
                 "that it does not",
-                "use a longer --history, or set usage.memoryPerCore",
-                each.key,
+                about=each.key,
                 bears_on="Replicas",
             )
     if others := [workload for workload in measured if workload.key not in entries]:

@@ -6,6 +6,8 @@ from typing import Final
 
 import msgspec
 
+from stowplan_autoscaling.terms import Term, field_advice
+
 NO_CONTROLLER: Final = "no-controller"
 AUTOSCALER: Final = "autoscaler"
 OTHER_SCHEDULER: Final = "other-scheduler"
@@ -24,18 +26,23 @@ _HEADINGS: Final = {
     FARGATE: "pods on Fargate",
     RESOURCE_CLAIMS: "pods with resource claims that cannot be allocated",
     SCHEDULE: "CronJobs whose schedule cannot be read",
-    RUN_TIME: "running Jobs without a run time in spec.workloads.tasks",
-}
-_REMEDIES: Final = {
-    AUTOSCALER: "plan with Prometheus history that has its metric, once the autoscaler has run",
-    NO_CONTROLLER: "take a whole snapshot with `stowplan snapshot`, or model it in spec.workloads",
-    OTHER_SCHEDULER: "add its scheduler's profile to spec.schedulerProfiles",
-    FARGATE: "work out its cost from the number and size of its pods",
-    RESOURCE_CLAIMS: "take a snapshot that has the ResourceSlices and DeviceClasses",
-    SCHEDULE: "correct its schedule",
-    RUN_TIME: "give its run time in spec.workloads.tasks",
+    RUN_TIME: "running Jobs without a known run time",
 }
 _NAMED: Final = 3
+
+
+def _usual_remedy(reason: str) -> str:
+    or_model_it = field_advice(", or model it in spec.workloads")
+    remedies = {
+        AUTOSCALER: "plan with Prometheus history that has its metric, once the autoscaler has run",
+        NO_CONTROLLER: f"take a whole snapshot with `stowplan snapshot`{or_model_it}",
+        OTHER_SCHEDULER: f"add its scheduler's profile with {Term.PROFILES}",
+        FARGATE: "work out its cost from the number and size of its pods",
+        RESOURCE_CLAIMS: "take a snapshot that has the ResourceSlices and DeviceClasses",
+        SCHEDULE: "correct its schedule",
+        RUN_TIME: field_advice("give its run time in spec.workloads.tasks"),
+    }
+    return remedies.get(reason, "")
 
 
 class FrozenWorkload(msgspec.Struct, frozen=True, kw_only=True, rename="camel"):
@@ -62,7 +69,7 @@ class FrozenWorkload(msgspec.Struct, frozen=True, kw_only=True, rename="camel"):
     @property
     def remedy(self) -> str:
         """What the user can do to have it simulated."""
-        return self.advice or _REMEDIES.get(self.reason, "")
+        return self.advice or _usual_remedy(self.reason)
 
 
 class Frozen(msgspec.Struct, frozen=True, kw_only=True, rename="camel"):

@@ -22,6 +22,8 @@ from enum import Enum
 from pathlib import Path
 from typing import BinaryIO, Final, cast
 
+from stowplan_autoscaling.terms import Term
+
 from .encoding import broken_encoding, refuse_archive, refuse_spreadsheet, wide_encoding
 from .errors import InputError
 
@@ -138,7 +140,7 @@ def _check_folder(folder: str, files: Sequence[str], allowed: int) -> None:
             of_yaml += size
         if total > limit or of_yaml > yaml_limit:
             amount = _size_text(limit) if total > limit else f"{_size_text(yaml_limit)} of YAML"
-            message = f"holds more than {amount} when unpacked, the limit for a directory; --max-input raises it"
+            message = f"holds more than {amount} when unpacked, the limit for a directory; {Term.MAX_INPUT} raises it"
             raise InputError(folder, "", "", message)
 
 
@@ -352,10 +354,8 @@ class _Bounded(_Filter):
         data = self._stream.read(size)
         self._left -= len(data)
         if self._left < 0:
-            message = (
-                f"is larger than {_size_text(self._limit)}, the limit for {self._kind.value}; --max-input changes it"
-            )
-            raise InputError(self._name, "", "", message)
+            message = f"is larger than {_size_text(self._limit)}, the limit for {self._kind.value}"
+            raise InputError(self._name, "", "", f"{message}; {Term.MAX_INPUT} changes it")
         return data
 
 

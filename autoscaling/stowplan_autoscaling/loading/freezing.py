@@ -27,6 +27,7 @@ from stowplan_autoscaling.inputs.errors import InputError, shown
 from stowplan_autoscaling.inputs.frozen import Frozen, FrozenWorkload
 from stowplan_autoscaling.inputs.keys import REPLICATED, Key
 from stowplan_autoscaling.spec.simulation import SimulationSpec
+from stowplan_autoscaling.terms import field_advice
 from stowplan_scheduler.defaulting import DEFAULT_SCHEDULER_NAME
 from stowplan_scheduler.quantity import NANOS
 from stowplan_scheduler.resources import pod_requests
@@ -132,7 +133,7 @@ class Freezer:
         elif (name := scheduler_name(template)) == "fargate-scheduler":
             self._note(self._owners.top(manifest), reasons.FARGATE, "new Fargate pods are not simulated")
         elif name in other_schedulers:
-            detail = f"schedulerName {shown(name)} is not a profile in spec.schedulerProfiles"
+            detail = f"schedulerName {shown(name)} is not a known profile"
             self._note(self._owners.top(manifest), reasons.OTHER_SCHEDULER, detail)
 
     # ---- autoscalers
@@ -193,8 +194,8 @@ class Freezer:
             return ""
         if not resources:
             return ""
-        return (
-            f"the snapshot does not show how much {' and '.join(sorted(resources))} {name} uses: add it to spec.demand"
+        return f"the snapshot does not show how much {' and '.join(sorted(resources))} {name} uses" + field_advice(
+            ": add it to spec.demand"
         )
 
     def _lacks_its_hpa(self, scaler: Manifest) -> bool:

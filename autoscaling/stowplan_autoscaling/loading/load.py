@@ -35,7 +35,7 @@ from stowplan_autoscaling.spec.candidates import (
 from stowplan_autoscaling.spec.errors import field_error, near
 from stowplan_autoscaling.spec.gaps import Notices
 from stowplan_autoscaling.spec.merging import check_removals, merged
-from stowplan_autoscaling.spec.option_terms import gap_worded_for, worded_for
+from stowplan_autoscaling.spec.option_terms import terms_of
 from stowplan_autoscaling.spec.recording import Gap
 from stowplan_autoscaling.spec.run import OF_OPERATOR
 from stowplan_autoscaling.spec.simulation import API_VERSION, KIND, Simulation, SimulationSpec
@@ -282,12 +282,13 @@ def _load(
         # A run that is cut short on the command line may leave out what the file plans for later.
         planned = simulation if duration is None else parse_simulation(value)
         length = max(simulation.spec.duration, planned.spec.duration)
-        return _loaded(source, simulation, length, files, third_party, chosen, base)
+        with terms_of(simulation):
+            return _loaded(source, simulation, length, files, third_party, chosen, base)
     except FieldError as error:
-        raise InputError(source, about, error.field, worded_for(simulation, error.message)) from None
+        raise InputError(source, about, error.field, error.message) from None
     except InputError as error:
         objects = ", ".join(text for text in (about, error.object) if text)
-        raise InputError(error.source, objects, error.field, worded_for(simulation, error.message)) from None
+        raise InputError(error.source, objects, error.field, error.message) from None
 
 
 def _candidate(spec: SimulationSpec, name: str) -> Candidate | None:
@@ -471,8 +472,8 @@ def _loaded(
         storage=storage.objects,
         node_offers=supply.node_offers,
         estimated_prices=supply.estimates,
-        warnings=tuple(worded_for(simulation, text) for text in notices.texts),
-        gaps=tuple(gap_worded_for(simulation, gap) for gap in notices.gaps),
+        warnings=tuple(notices.texts),
+        gaps=tuple(notices.gaps),
         digest=_digest(simulation, files.digests, candidate, code),
         file_digests=tuple(files.digests),
         is_reseedable=not (clock.streams.is_used or code or scheduler.extenders),

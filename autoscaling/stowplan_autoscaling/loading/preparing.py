@@ -18,6 +18,7 @@ from stowplan_autoscaling.spec.errors import some_of
 from stowplan_autoscaling.spec.gaps import Notices
 from stowplan_autoscaling.spec.recording import Gap
 from stowplan_autoscaling.spec.simulation import SimulationSpec
+from stowplan_autoscaling.terms import field_advice
 from stowplan_scheduler.config import KubeSchedulerConfiguration
 from stowplan_scheduler.defaulting import DEFAULT_SCHEDULER_NAME
 
@@ -77,7 +78,7 @@ def prepared(manifests: Manifests, wanted: Setting, base: Setting, candidate: Ca
     is_packing = gke.uses_packing(given) and gke.PACKING_SCHEDULER not in schedulers.profile_names(wanted.scheduler)
     if is_packing:
         given = gke.with_default_scheduler(given)
-        warnings.append(gke.PACKING_WARNING)
+        warnings.append(gke.PACKING_WARNING + field_advice(gke.PACKING_ADVICE))
     given, made = rebuilt(given)
     live = objects = as_deployments(given, given)
     spec, profiles = wanted.spec, schedulers.profile_names(wanted.scheduler)

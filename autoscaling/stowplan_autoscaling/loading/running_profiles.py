@@ -83,7 +83,7 @@ def with_running_profiles(
     names = {profile.scheduler_name for profile in own.profiles}
     others = [profile for profile in running.profiles if profile.scheduler_name not in names]
     if others and _queue_of(others[0]) != _queue_of(own.profiles[0]):
-        why = "they sort the queue differently from spec.schedulerProfiles"
+        why = "they sort the queue differently from the other profiles"
         return own, [f"the snapshot's SchedulerProfiles are left out: {why}"]
     return own.model_copy(update={"profiles": (*own.profiles, *others)}), []
 

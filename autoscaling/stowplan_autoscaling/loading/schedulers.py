@@ -11,6 +11,7 @@ from stowplan_autoscaling.spec.candidates import Candidate
 from stowplan_autoscaling.spec.demand import Demand
 from stowplan_autoscaling.spec.errors import near
 from stowplan_autoscaling.spec.simulation import SimulationSpec
+from stowplan_autoscaling.terms import Term
 from stowplan_scheduler.config import KubeSchedulerConfiguration, load_configuration
 from stowplan_scheduler.defaulting import DEFAULT_SCHEDULER_NAME
 
@@ -39,7 +40,7 @@ def pointed(
     if not name:
         return list(objects), spec
     if name not in {*profiles, DEFAULT_SCHEDULER_NAME}:
-        message = f"{shown(name)}: is not a profile in spec.schedulerProfiles{near(name, sorted(profiles))}"
+        message = f"{shown(name)}: is not a profile in {Term.PROFILES}{near(name, sorted(profiles))}"
         raise FieldError(f"{field}.schedulerName", message)
     seen: set[str] = set()
 

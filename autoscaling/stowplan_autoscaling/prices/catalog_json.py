@@ -15,6 +15,7 @@ import msgspec
 from msgspec import Struct, field
 
 from stowplan_autoscaling.inputs.errors import FieldError, InputError, shown
+from stowplan_autoscaling.terms import field_advice
 
 from .hardware import Hardware, HardwareList, architecture_of, checked, eni_pods, gpu_traits, label_value
 
@@ -285,5 +286,5 @@ def _region(entries: Sequence[Any], source: str, wanted: str) -> tuple[str, tupl
     found = next((name for name in _USUAL_REGIONS if name in counts), counts.most_common(1)[0][0])
     if not wanted and len(counts) == 1:
         return found, ()
-    why = f"it has none for {shown(wanted)}" if wanted else "set spec.provider.region for another"
-    return found, (f"{source}: the prices of region {shown(found)} are used; {why}",)
+    why = f"; it has none for {shown(wanted)}" if wanted else field_advice("; set spec.provider.region for another")
+    return found, (f"{source}: the prices of region {shown(found)} are used{why}",)

@@ -24,6 +24,7 @@ from stowplan_autoscaling.inputs.amounts import HOURS_PER_MONTH as HOURS_PER_MON
 from stowplan_autoscaling.inputs.amounts import Amount, DecimalMark, is_missing, per_hour, period_hours, split_currency
 from stowplan_autoscaling.inputs.errors import InputError, shown
 from stowplan_autoscaling.inputs.table import Row, Table, column_key, read_table
+from stowplan_autoscaling.terms import field_advice
 
 from .book import CURRENCY_RULE, DEFAULT_CURRENCY, Commitment, Offering, PriceBook, PriceRow, is_currency
 
@@ -192,7 +193,8 @@ class _Reader:
             why = "spec.prices.currency is" if self._wanted else "an earlier row has"
             raise self._invalid(row, name, f"{why} {self.currency}; amounts are not converted")
         if not self.currency and currency == "¥":
-            raise self._invalid(row, name, "could be JPY or CNY: set spec.prices.currency")
+            remedy = field_advice("set spec.prices.currency") or "add the column currency"
+            raise self._invalid(row, name, f"could be JPY or CNY: {remedy}")
         self.currency = self.currency or possible[0]
 
 

@@ -5,16 +5,27 @@ from __future__ import annotations
 from collections.abc import Mapping
 from typing import Final, Literal, NamedTuple
 
+from stowplan_autoscaling.terms import Term, field_advice
+
 from .recording import BearsOn
 
 
 class GapCode(NamedTuple):
-    """A GapCode has the defaults for one kind of gap. `when` is Markdown for the reference page."""
+    """A GapCode has the defaults for one kind of gap. `when` is Markdown for the reference page.
+
+    `remedy` may name a `Term`, as in "use a longer {HISTORY}". `field_remedy` follows it for a Simulation's author.
+    """
 
     when: str
     remedy: str = ""
     part: Literal["change", "load", "fit"] = "load"
     bears_on: BearsOn = "Any"
+    field_remedy: str = ""
+
+    @property
+    def advice(self) -> str:
+        """Return the whole remedy, in the terms of its reader."""
+        return self.remedy.format_map(Term.__members__) + field_advice(self.field_remedy)
 
 
 GAP_CODES: Final[Mapping[str, GapCode]] = {
@@ -38,7 +49,7 @@ GAP_CODES: Final[Mapping[str, GapCode]] = {
     ),
     "schedule-not-due": GapCode(
         "The change affects a cron trigger or [CronJob](rules/review.md#static-checks) that is not due during the run",
-        remedy="cover that time (--history, --end, spec.duration)",
+        remedy="cover that time ({DURATION})",
         part="change",
         bears_on="Always",
     ),
@@ -50,7 +61,7 @@ GAP_CODES: Final[Mapping[str, GapCode]] = {
     ),
     "boot-time-not-known": GapCode(
         "The change lowers `max-node-provision-time` to under 3 minutes, and the boot time of nodes is assumed",
-        remedy="allow at least 3 minutes, or record a history with more scale-ups (--history)",
+        remedy="allow at least 3 minutes, or record a history with more scale-ups ({HISTORY})",
         part="change",
         bears_on="Always",
     ),
@@ -77,7 +88,7 @@ GAP_CODES: Final[Mapping[str, GapCode]] = {
     "transition-unfinished": GapCode(
         "The old nodes of a changed node group cannot be drained, or a [transition](rules/monthly-cost.md) leaves "
         "pods without a node after the window",
-        remedy="cover the whole transition (--history, spec.duration)",
+        remedy="cover the whole transition ({DURATION})",
         part="change",
         bears_on="Always",
     ),
@@ -123,12 +134,10 @@ GAP_CODES: Final[Mapping[str, GapCode]] = {
     "workload-deleted": GapCode(
         "A workload ran in the window and has since been deleted, so its placement rules are not known"
     ),
-    "workload-idle": GapCode(
-        "A workload had no replicas in the window", remedy="choose another window (--end, --history)"
-    ),
+    "workload-idle": GapCode("A workload had no replicas in the window", remedy="choose another window ({WINDOW})"),
     "cpu-bursts-unknown": GapCode(
         "The change tightens a CPU limit, and nothing rules out [bursts](../limits.md#cpu) that it throttles",
-        remedy="scrape a request counter (--request-metric), or tighten the limit in steps and scrape "
+        remedy="scrape a request counter ({REQUEST_METRIC}), or tighten the limit in steps and scrape "
         "container_cpu_cfs_periods_total and container_cpu_cfs_throttled_periods_total",
         bears_on="Always",
     ),
@@ -160,7 +169,8 @@ GAP_CODES: Final[Mapping[str, GapCode]] = {
     ),
     "load-not-replayed": GapCode(
         "More than 10% of the recorded requests were not replayed",
-        remedy="choose a window without the missing pods (--end, --history), or add them to spec.demand",
+        remedy="choose a window without the missing pods ({WINDOW})",
+        field_remedy=", or add them to spec.demand",
         bears_on="Nodes",
     ),
     "warm-up-not-simulated": GapCode(
@@ -170,7 +180,8 @@ GAP_CODES: Final[Mapping[str, GapCode]] = {
     ),
     "memory-assumed-flat": GapCode(
         "A workload scales on memory, and the history does not show whether more replicas lower it",
-        remedy="use a longer --history, or set usage.memoryPerCore",
+        remedy="use a longer {HISTORY}",
+        field_remedy=", or set usage.memoryPerCore",
         bears_on="Replicas",
     ),
     "effect-replayed": GapCode(
@@ -182,7 +193,7 @@ GAP_CODES: Final[Mapping[str, GapCode]] = {
     ),
     "worker-speed-unknown": GapCode(
         "The change asks more of a [queue worker's](../queues.md) pods than they did in the history",
-        remedy="choose a window with a backlog (--end, --history), or make a smaller change",
+        remedy="choose a window with a backlog ({WINDOW}), or make a smaller change",
         bears_on="Always",
     ),
     "wait-still-grows": GapCode(
@@ -215,7 +226,7 @@ GAP_CODES: Final[Mapping[str, GapCode]] = {
     ),
     "kueue": GapCode(
         "Kueue admits a Job, and its quotas are not simulated",
-        remedy="describe the Jobs that Kueue admits in spec.demand, without its label",
+        field_remedy="describe the Jobs that Kueue admits in spec.demand, without its label",
     ),
     "pool-unknown": GapCode(
         "One-off pods ran in a node group that has no node in the snapshot, and no NodePool describes it",
@@ -292,7 +303,7 @@ GAP_CODES: Final[Mapping[str, GapCode]] = {
     ),
     "selector-not-migrated": GapCode(
         "With `--migrate`, pods select a label that the provider restricts, or that only some nodes of a group have",
-        remedy="select karpenter.sh/nodepool or a label of your own, and pass the changed workloads with -f",
+        remedy="select karpenter.sh/nodepool or a label of your own, and pass the changed workloads with {MANIFESTS}",
         part="change",
         bears_on="Always",
     ),
@@ -322,7 +333,7 @@ GAP_CODES: Final[Mapping[str, GapCode]] = {
     "drill-unfinished": GapCode("The run ended before the drill did"),
     "poor-backtest": GapCode(
         "The backtest of a changed workload or of the nodes is [too far off](../judge.md#not-evaluated)",
-        remedy="see its curves in the report, and choose a window that the run reproduces (--end, --history)",
+        remedy="see its curves in the report, and choose a window that the run reproduces ({WINDOW})",
         part="fit",
     ),
 }
@@ -349,6 +360,6 @@ def gaps_text() -> str:
         "|---|---|---|---|",
     ]
     for code, row in sorted(GAP_CODES.items()):
-        remedy = row.remedy[:1].upper() + row.remedy[1:]
+        remedy = row.advice[:1].upper() + row.advice[1:]
         lines.append(f"| `{code}` | {row.when} | {_APPLIES_TO[row.bears_on]} | {remedy} |")
     return "\n".join(lines) + "\n"

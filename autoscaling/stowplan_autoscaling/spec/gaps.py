@@ -43,7 +43,7 @@ def new_gap(
     return Gap(
         code=code,
         reason=reason,
-        remedy=row.remedy if remedy is None else remedy,
+        remedy=row.advice if remedy is None else remedy,
         part=row.part,
         bears_on=bears_on or row.bears_on,
         workloads=tuple(workloads),

@@ -14,6 +14,7 @@ from stowplan_autoscaling.experiment.wording import seconds
 from stowplan_autoscaling.loading.load import LoadedSimulation
 from stowplan_autoscaling.loading.manifests import Manifest
 from stowplan_autoscaling.loading.owners import at, entries, template_of
+from stowplan_autoscaling.terms import Term
 from stowplan_scheduler.quantity import parse_quantity, value
 from stowplan_scheduler.timestamps import TimestampError, parse_time
 
@@ -180,7 +181,9 @@ class Evidence:
             yield Hold("slow-start", f"{reason}. {_MORE_TIME}", amount)
         else:
             reason += ", but no start in the history shows how much CPU it needs"
-            yield Hold("slow-start", f"{reason}. Restart a pod, and ask again with --history 1h --lookback 14d")
+            yield Hold(
+                "slow-start", f"{reason}. Restart a pod, and ask again with {Term.HISTORY} 1h {Term.LOOKBACK} 14d"
+            )
 
     def _for_unseen_memory(self, size: Size, own: ContainerUse) -> Iterator[Hold]:
         """Yield holds for memory that the samples lack: a peak that ended a pod, or room that is not full yet."""

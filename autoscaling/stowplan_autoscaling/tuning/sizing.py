@@ -12,6 +12,7 @@ from typing import Final, NamedTuple
 from stowplan_autoscaling.ecosystem.controllers import INJECTORS
 from stowplan_autoscaling.experiment.wording import seconds
 from stowplan_autoscaling.loading.limits import CLEAR_RAISE
+from stowplan_autoscaling.terms import Term
 from stowplan_scheduler.quantity import format_cpu
 
 from .rules import CPU, MEMORY, Rules
@@ -122,7 +123,7 @@ def sizing_of(workload: Workload, use: WorkloadUse, rules: Rules) -> Sizing:
                 after = after._replace(request=before.request)
                 read = workload.changed_read(today.container, resource, before, after)
             if not rules.repairs:
-                unrepaired.append(f"{fault}. --no-repairs leaves that")
+                unrepaired.append(f"{fault}. {Term.NO_REPAIRS} leaves that")
             elif read:
                 unrepaired.append(f"{fault}, but {read.text}, so check the program before you raise that")
             elif after == before:

@@ -21,6 +21,7 @@ from stowplan_autoscaling.loading.manifests import Manifest
 from stowplan_autoscaling.loading.owners import at, entries
 from stowplan_autoscaling.results.backtest import Backtest
 from stowplan_autoscaling.spec.gaps import NODES, applies
+from stowplan_autoscaling.terms import Term
 
 from .evidence import Evidence
 from .figures import Demanded, Samples, lowest_request
@@ -265,7 +266,7 @@ def _with_maximum(workload: Workload, sizing: Sizing, wanted: int, rules: Rules)
         return sizing
     fault = f"its HPA wanted more than its {today.maximum} replicas"
     if not rules.repairs:
-        return sizing._replace(unrepaired=(*sizing.unrepaired, f"{fault}. --no-repairs leaves that"))
+        return sizing._replace(unrepaired=(*sizing.unrepaired, f"{fault}. {Term.NO_REPAIRS} leaves that"))
     maximum = math.ceil(_RAISE_MAXIMUM * wanted)
     return sizing._replace(
         repaired=sizing.repaired._replace(maximum=maximum),

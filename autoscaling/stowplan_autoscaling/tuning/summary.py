@@ -16,6 +16,7 @@ from stowplan_autoscaling.results.findings.wording import brief_of
 from stowplan_autoscaling.results.releases import RELEASES
 from stowplan_autoscaling.spec.errors import some_of
 from stowplan_autoscaling.spec.measures import family_of
+from stowplan_autoscaling.terms import Term
 
 from . import sentences
 from .changes import CURRENT, TUNED, Change, batches_of
@@ -127,7 +128,7 @@ def _about_drills(search: Search) -> Iterator[str]:
         names = sorted({Key.parse(name).path for each in losses for name in each.workloads})
         yield (
             f"This is a trade-off: the loss of {some_of([each.drill for each in losses], 2)} gets worse for "
-            f"{some_of(names, 2)}. `stowplan drill -f` on the simulation.yaml of the results shows why."
+            f"{some_of(names, 2)}. `stowplan drill --patch` on the patches shows why."
         )
 
 
@@ -228,7 +229,7 @@ def _side_effects(search: Search, comparison: ComparisonReport) -> list[str]:
         lines.append(
             f"Removing nodes evicts workloads that have no spare replica. So {some_of(down, 2)} "
             f"{'is' if len(down) == 1 else 'are'} down up to {seconds(max(accepted.values()))} longer in all. "
-            "Add a replica and a PDB, or refuse that with --allow downtime=0s."
+            f"Add a replica and a PDB, or refuse that with {Term.ALLOW} downtime=0s."
         )
     waits = search.judge.accepted_waits(search.confirmed.todays, search.confirmed.runs)
     if late := [Key.parse(name).path for name, added in waits.items() if added >= _NOTICEABLE]:

@@ -5,6 +5,8 @@ from __future__ import annotations
 from collections.abc import Iterator
 from dataclasses import replace
 
+from stowplan_autoscaling.terms import Term
+
 from .changes import change_of
 from .evidence import Evidence
 from .figures import GIB
@@ -32,7 +34,9 @@ def guaranteed_choice(workload: Workload, limits: Floors, use: WorkloadUse, pods
     if not is_worthwhile(lowered):
         option = "No limits that would save much are known to be safe"
     else:
-        option = f"--lower-limits keeps it Guaranteed, and would free {_freed(lowered.repaired, lowered.sized, pods)}"
+        option = (
+            f"{Term.LOWER_LIMITS} keeps it Guaranteed, and would free {_freed(lowered.repaired, lowered.sized, pods)}"
+        )
     return (
         f"it is Guaranteed, and its limits stay. Lower requests alone "
         f"({_edits(workload, burstable.repaired, burstable.sized)}) would free "

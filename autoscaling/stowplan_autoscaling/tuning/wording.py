@@ -11,6 +11,7 @@ from stowplan_autoscaling.experiment.wording import amount, counted, percent, se
 from stowplan_autoscaling.experiment.wording.parts import coverage_lines
 from stowplan_autoscaling.inputs.keys import Key
 from stowplan_autoscaling.spec.errors import some_of
+from stowplan_autoscaling.terms import Term
 
 from .changes import Change
 from .result import Note, TuningReport
@@ -51,7 +52,7 @@ def effect(change: Change, before: Run, after: Run, harms: Sequence[str], doubt:
     if doubt:
         clauses.append(f"It is not advised, as {doubt}")
     elif change.opportunity != BALANCED:
-        clauses.append(f"--include {change.opportunity} patches it if it harms nothing")
+        clauses.append(f"{Term.INCLUDE} {change.opportunity} patches it if it harms nothing")
     return f"cost {cost}, {churn(before, after)}. {sentence(*clauses)}".strip()
 
 
@@ -83,8 +84,10 @@ def how_to_resume(report: TuningReport) -> str:
     if not report.unfinished:
         return ""
     if report.status == "tuned" and not report.unchecked:
-        return "Next: this advice is fully checked. To search for more, run the same command with a larger --budget."
-    return "Next: run the same command again, which resumes. A run that did not fit needs a larger --budget."
+        return (
+            f"Next: this advice is fully checked. To search for more, run the same command with a larger {Term.BUDGET}."
+        )
+    return f"Next: run the same command again, which resumes. A run that did not fit needs a larger {Term.BUDGET}."
 
 
 def notes(report: TuningReport) -> list[tuple[str, list[str]]]:

@@ -36,6 +36,7 @@ from stowplan_autoscaling.spec.demand import Demand
 from stowplan_autoscaling.spec.selection import check_selection, is_selected
 from stowplan_autoscaling.spec.simulation import SimulationSpec
 from stowplan_autoscaling.spec.timeline import GONE
+from stowplan_autoscaling.terms import Term
 from stowplan_scheduler.defaulting import default_pod
 from stowplan_scheduler.objects import Container, Pod
 
@@ -251,8 +252,8 @@ class Inventory:
     def _check_names(self) -> None:
         keys = [*(each.ref for each in self._loaded.of(*_KINDS)), *map(Key.parse, self.pods)]
         keys += [Key.parse(group) for group, _ in self._loaded.timeline.pods.values()]
-        check_selection("--only", self._rules.only, keys)
-        check_selection("--skip", self._rules.skip, keys)
+        check_selection(str(Term.ONLY), self._rules.only, keys)
+        check_selection(str(Term.SKIP), self._rules.skip, keys)
 
     def _excluded(self) -> Iterator[tuple[str, str]]:
         for name in placeholders_of(self._loaded):

@@ -214,15 +214,12 @@ class _Terminal(Listener):
 
     def _warn(self, plan: Plan) -> None:
         """Print each new warning. Those about the recording wait for the answer, if a person reads that too."""
-        from stowplan_autoscaling.spec.option_terms import worded_for
-
         recording = plan.first.spec.recording
         held = (*recording.notes, *recording.warnings) if recording and self.showing.output == "table" else ()
-        of_recording = {worded_for(plan.first.simulation, text) for text in held}
         for warning, line in _warning_lines(plan).items():
             if warning not in self._warned:
                 self._warned.add(warning)
-                if warning in of_recording:
+                if warning in held:
                     self._held[warning] = line
                 else:
                     click.echo(line, err=True)

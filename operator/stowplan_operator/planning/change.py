@@ -29,6 +29,7 @@ from stowplan_autoscaling.loading.running_schedulers import running_schedulers
 from stowplan_autoscaling.results.review import ObjectChange, Review, Stage, StaticFinding, count_edits
 from stowplan_autoscaling.spec.errors import some_of
 from stowplan_autoscaling.spec.recording import Gap
+from stowplan_autoscaling.terms import Term
 from stowplan_scheduler.framework.handle import PluginFactory
 
 from .base import is_read, rebased
@@ -123,7 +124,7 @@ class ProposedChange:
             self.warnings += with_few_skips(self._new.skipped)
         if proposal.files and not any(self._new.files.values()):
             # With --base this must not mean "delete everything": the command that renders manifests may have failed.
-            message = "holds no Kubernetes object; without -f the cluster runs as it is"
+            message = f"holds no Kubernetes object; without {Term.MANIFESTS} the cluster runs as it is"
             raise InputError(", ".join(self._new.files or proposal.files), "", "", message)
         self._used_namespace = False
         if proposal.namespace:
@@ -356,7 +357,7 @@ class ProposedChange:
         namespace = self._proposal.namespace
         if namespace and not self._used_namespace and not self._edits.used_namespace:
             self.warnings.append(
-                f"-n {namespace} has no effect: it is for changed objects without a namespace. "
+                f"{Term.NAMESPACE} {namespace} has no effect: it is for changed objects without a namespace. "
                 f"`stowplan plan --only {namespace}` narrows the answer"
             )
 
@@ -427,20 +428,22 @@ class ProposedChange:
 
 
 def _check_options(proposal: Proposal) -> None:
-    for option, values in (("--set", proposal.sets), ("--patch", proposal.patches)):
+    for option, values in ((str(Term.SET), proposal.sets), (str(Term.PATCH), proposal.patches)):
         if isinstance(values, str):
             raise InputError(option, "", "", "must be a list of strings")
         if values and proposal.base:
-            raise InputError(option, "", "", "cannot be used with --base: make the edit in the manifests of -f")
+            raise InputError(
+                option, "", "", f"cannot be used with {Term.BASE}: make the edit in the manifests of {Term.MANIFESTS}"
+            )
     if STDIN in proposal.patches and STDIN in proposal.files:
         raise InputError("--patch", "", "", "only one of --patch and -f can read standard input")
     if proposal.base and not proposal.files:
-        raise InputError("--base", "", "", "needs -f with the manifests after the change")
+        raise InputError(str(Term.BASE), "", "", f"needs {Term.MANIFESTS} with the manifests after the change")
     if STDIN in proposal.base and STDIN in proposal.files:
         raise InputError("--base", "", "", "only one of --base and -f can read standard input")
     if proposal.namespace is not None and not _NAMESPACE.fullmatch(proposal.namespace):
         message = f"{shown(proposal.namespace)}: must be up to 63 lower-case letters, digits and hyphens"
-        raise InputError("--namespace", "", "", message)
+        raise InputError(str(Term.NAMESPACE), "", "", message)
 
 
 def _is_wiring(pair: ObjectEdit) -> bool:

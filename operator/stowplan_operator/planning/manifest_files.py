@@ -20,6 +20,7 @@ from stowplan_autoscaling.inputs.errors import InputError
 from stowplan_autoscaling.inputs.sources import STDIN, Progress, find_files, open_source
 from stowplan_autoscaling.inputs.yaml_reader import MAX_DEPTH, MAX_DOCUMENTS, read_yaml
 from stowplan_autoscaling.loading.owners import at
+from stowplan_autoscaling.terms import Term
 
 Files = dict[str, list[Object]]
 
@@ -60,7 +61,7 @@ class Side:
                 for name in _REQUIRED.get((identity.group, identity.kind), ()):
                     # The loader has a better message for a misspelt field.
                     if not get_close_matches(name, list(spec), cutoff=0.85):
-                        message = "must be set; -f takes whole manifests, and --patch partial ones"
+                        message = f"must be set; {Term.MANIFESTS} takes whole manifests, and {Term.PATCH} partial ones"
                         raise InputError(source, f"{identity.kind} {identity.name}", f"spec.{name}", message)
 
     def refuse_new_flaws(self, base: Side) -> None:

@@ -10,6 +10,7 @@ from stowplan_autoscaling.inputs.decode import KINDS
 from stowplan_autoscaling.inputs.errors import InputError
 from stowplan_autoscaling.loading.kinds import Role, kind_of
 from stowplan_autoscaling.spec.errors import some_of
+from stowplan_autoscaling.terms import Term
 
 from .manifest_files import Files
 
@@ -71,7 +72,7 @@ class Namespaces:
                     _move(each, *options)
                     chosen |= options
                 elif id(each) in wanted:
-                    message = f"must be set: it could be any of {some_of(sorted(options))}; pass --namespace"
+                    message = f"must be set: it could be any of {some_of(sorted(options))}; pass {Term.NAMESPACE}"
                     raise InputError(source, " ".join(_name(each)), "metadata.namespace", message)
         return chosen
 

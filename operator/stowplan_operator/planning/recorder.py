@@ -18,6 +18,7 @@ from stowplan_autoscaling.fitting.trust import trimmed
 from stowplan_autoscaling.inputs.atomic import replacing
 from stowplan_autoscaling.inputs.config_maps import SNAPSHOT, TAKEN_AT
 from stowplan_autoscaling.inputs.errors import InputError
+from stowplan_autoscaling.terms import Term
 from stowplan_autoscaling.tuning.usage import DAY
 from stowplan_operator.recording import Contents, Usage, write_recording
 
@@ -32,7 +33,7 @@ def record(inputs: Inputs, lookback: int | None = None, report: Report = silent)
     length = sources.end - sources.start
     lookback = lookback or (sources.recording.lookback if sources.recording else length)
     if lookback < length:
-        raise InputError("--lookback", "", "", "must not be shorter than --history")
+        raise InputError(str(Term.LOOKBACK), "", "", f"must not be shorter than {Term.HISTORY}")
     cluster = sources.read_cluster(report)
     sources.check_size(cluster)
     latest = sources.read_history(report, cluster.objects)
@@ -84,7 +85,7 @@ def recorded_window(contents: Contents) -> tuple[History, list[str]]:
     usage = contents.usage
     if usage and usage.lookback > latest.end - latest.start and usage.days.first > latest.end - usage.lookback:
         length = duration(latest.end - usage.days.first)
-        warnings.append(f"--lookback: there is at most {length} of usage, not {duration(usage.lookback)}")
+        warnings.append(f"{Term.LOOKBACK}: there is at most {length} of usage, not {duration(usage.lookback)}")
     return covered, warnings
 
 

@@ -22,6 +22,7 @@ from stowplan_autoscaling.loading.schedulers import scheduler_name
 from stowplan_autoscaling.spec.errors import some_of
 from stowplan_autoscaling.spec.gaps import new_gap
 from stowplan_autoscaling.spec.recording import Gap
+from stowplan_autoscaling.terms import Term
 from stowplan_scheduler.config.schema import API_VERSION, CONFIGURATION_KIND
 from stowplan_scheduler.defaulting import DEFAULT_SCHEDULER_NAME
 from stowplan_scheduler.versions import DEFAULT_VERSION
@@ -65,7 +66,7 @@ class SchedulerChange:
         self._serves_application = not scheduler_for and self._comes_with_application()
         if self._serves_application and not self._old:
             self.notes += [
-                f"the scheduler {name} takes only the pods that name it. Try it on others with --scheduler-for"
+                f"the scheduler {name} takes only the pods that name it. Try it on others with {Term.SCHEDULER_FOR}"
                 for name in self._profiles
                 if name != DEFAULT_SCHEDULER_NAME
             ]

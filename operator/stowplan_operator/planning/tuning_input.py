@@ -29,6 +29,7 @@ from stowplan_autoscaling.loading.manifests import Files
 from stowplan_autoscaling.results.node_map import NODE_MAP_FILE
 from stowplan_autoscaling.results.report import report_bytes
 from stowplan_autoscaling.spec.candidates import own_changes
+from stowplan_autoscaling.terms import Term
 from stowplan_autoscaling.tuning import Trials
 from stowplan_autoscaling.tuning.document import relocated
 from stowplan_autoscaling.tuning.quick.report import quick_report
@@ -190,6 +191,6 @@ def _naming(title: str, day_end: int, end: int) -> Iterator[None]:
     except (InputError, PrometheusError) as error:
         if day_end == end or (isinstance(error, InputError) and error.source != "history"):
             raise
-        remedy = f"--lookback {(end - day_end) // DAY}d leaves it out"
+        remedy = f"{Term.LOOKBACK} {(end - day_end) // DAY}d leaves it out"
         text = f"{error} (this is about the {title} day, which ends at {timestamp(day_end)}; {remedy})"
         raise (InputError("", "", "", text) if isinstance(error, InputError) else PrometheusError(text)) from None

@@ -16,7 +16,6 @@ from stowplan_operator.planning.gate import HARM, NOT_EVALUATED, tripped
 from stowplan_operator.resources.run_status import MAX_DRILLS
 
 from .messages import FAILED, PASSED, Outcome
-from .terms import in_resource_terms
 
 
 def with_drills(outcome: Outcome, report: DrillReport | None, *, is_gate: bool, has_change: bool) -> Outcome:
@@ -52,7 +51,7 @@ def _status_of(drill: DrillResult) -> dict[str, Any]:
         "kind": drill.kind,
         "target": drill.target or None,
         "status": drill.status,
-        "summary": one_line(in_resource_terms(drill.summary))[:1000],
+        "summary": one_line(drill.summary)[:1000],
         "candidate": None if drill.before is None else drill.candidate,
         "before": None if drill.before is None else drill.before.status,
         "fix": one_line(drill.fixes[0].text)[:1000] if drill.fixes else None,

@@ -26,7 +26,6 @@ from stowplan_operator.resources.run_status import LONGEST_TEXT, MAX_ITEMS
 from .judging import outcome_of
 from .messages import LIMIT_EXCEEDED, NO_LIMITS, Outcome, Request, RunError
 from .review_series import series_of
-from .terms import in_resource_terms
 
 _SEARCH_SECONDS: Final = 600
 
@@ -151,5 +150,5 @@ def _advice(tuning: TuningReport) -> dict[str, Any]:
 
 
 def _entry(change: ChangeReport) -> dict[str, str]:
-    entry = {"object": change.subject, "change": change.text, "reason": in_resource_terms(change.reason)}
+    entry = {"object": change.subject, "change": change.text, "reason": change.reason}
     return {field: text[:LONGEST_TEXT] for field, text in entry.items()}

@@ -14,6 +14,7 @@ from stowplan_autoscaling.experiment import ComparisonReport, ExecutorError, Fai
 from stowplan_autoscaling.experiment.executor import Silent
 from stowplan_autoscaling.experiment.runner import Progress, RunFailedError
 from stowplan_autoscaling.inputs.errors import FieldError, InputError
+from stowplan_autoscaling.terms import resource_terms
 from stowplan_autoscaling.tuning.result import TuningReport
 from stowplan_operator.api.connection import ConnectionSettingsError
 from stowplan_operator.planning import Prepared, PrometheusError
@@ -43,6 +44,7 @@ from .payback import undo_outcome
 from .scenario import Scenario
 
 
+@resource_terms()
 def run_request(request: Request, folder: Path, progress: Progress | None = None) -> Outcome:
     """Run a request in `folder`, reusing the runs that an interrupted attempt left. Raises RunError, MemoryError."""
     progress, trial = progress or Silent(), request.trial

@@ -26,7 +26,6 @@ from stowplan_operator.planning.question import Answer
 from stowplan_operator.resources.run_status import LONGEST_TEXT, MAX_CANDIDATES, MAX_ITEMS, OUTCOMES
 
 from .messages import COST_INCREASE
-from .terms import in_resource_terms
 
 _NO_HARM, _NOT_EVALUATED, _HARM = OUTCOMES
 _LONGEST_NAME: Final = 400
@@ -65,7 +64,7 @@ def summary_of(answer: Answer, *, has_change: bool, is_live: bool = False) -> di
             if _doubt(report, chosen):
                 summary["saving"] += " (uncertain)"
         if report.premises:
-            summary["assumptions"] = [_advice(line) for line in report.premises[:MAX_ITEMS]]
+            summary["assumptions"] = [_bounded(line) for line in report.premises[:MAX_ITEMS]]
     if has_change:
         summary["failedOn"] = [*answer.met, COST_INCREASE] if answer.cost_objections else list(answer.met)
         if is_live and report.review and report.review.unapplied_edits is not None:
@@ -160,12 +159,8 @@ def _finding(finding: Finding) -> dict[str, Any]:
 
 
 def _entry(code: str, name: str, message: str, fix: str) -> dict[str, Any]:
-    entry = {"code": code, "object": name[:_LONGEST_NAME], "message": _advice(message), "fix": _advice(fix)}
+    entry = {"code": code, "object": name[:_LONGEST_NAME], "message": _bounded(message), "fix": _bounded(fix)}
     return {field: value for field, value in entry.items() if value}
-
-
-def _advice(text: str) -> str:
-    return _bounded(in_resource_terms(text))
 
 
 def _bounded(text: str) -> str:

@@ -1,40 +1,34 @@
-"""The user of `plan` gave options, so no message may point to a field of the Simulation."""
+"""A message names a setting as its reader gives it."""
 
 import pytest
 
-from stowplan_autoscaling.spec.option_terms import in_option_terms
+from stowplan_autoscaling.spec.gap_codes import GAP_CODES
+from stowplan_autoscaling.terms import Term, resource_terms, simulation_terms
 
 
-@pytest.mark.parametrize(
-    ("message", "expected"),
-    [
-        ("spec.prices.file: unused columns: a", "--prices: unused columns: a"),
-        ("give spot prices in spec.prices.file, or set spec.provider.spot.discount", "give spot prices with --prices"),
-        ("An assumed rate; set spec.provider.spot.interruptionsPerHour.", "An assumed rate."),
-        ("no NodePool: add the NodePools, or set spec.supply.none", "no NodePool: add the NodePools"),
-        ("it is unknown: add it to spec.demand; b is frozen", "it is unknown; b is frozen"),
-        ("a is frozen (it is unknown: add it to spec.demand)", "a is frozen (it is unknown)"),
-        ("it is unknown: set spec.provider.boot (a duration)", "it is unknown"),
-        ("give its run time in spec.workloads.tasks", ""),
-        ("raise the target; otherwise set usage.memoryPerCore", "raise the target"),
-    ],
-)
-def test_a_field_becomes_its_option_or_its_advice_is_left_out(message, expected):
-    assert in_option_terms(message) == expected
+def test_each_reader_gets_its_own_name_of_a_setting():
+    with simulation_terms(knows_fields=False):
+        assert f"{Term.PRICES}" == "--prices"
+        with resource_terms():
+            assert f"{Term.PRICES}" == "the operator's --simulation-prices"
+    assert f"{Term.PRICES}" == "spec.prices.file"
 
 
-@pytest.mark.parametrize(
-    "message",
-    [
-        "not read: set spec.kubelet.maxPods too",
-        "Node a: set spec.providerID",
-        "a: spec.provider is not used",
-        "Pooler db: spec.cluster: is not simulated",
-        "Shop a: spec.prices.fileName is not simulated",
-        "cannot read my-spec.prices.file",
-        '"spec.prices.file": is no label',
-        '"todo: set spec.provider": is no duration',
-    ],
-)
-def test_fields_of_the_user_s_own_objects_stay(message):
-    assert in_option_terms(message) == message
+def test_an_error_ends_the_terms_of_its_block():
+    with pytest.raises(KeyError), resource_terms(), simulation_terms(knows_fields=False):
+        raise KeyError
+    assert f"{Term.PRICES}" == "spec.prices.file"
+
+
+def test_only_the_author_of_a_simulation_is_advised_to_set_its_fields():
+    gap = GAP_CODES["memory-assumed-flat"]
+    assert gap.advice == "use a longer --history, or set usage.memoryPerCore"
+    with simulation_terms(knows_fields=False):
+        assert gap.advice == "use a longer --history"
+
+
+def test_no_gap_tells_the_author_of_a_resource_to_give_an_option():
+    options = {str(term) for term in Term if str(term).startswith("-")}
+    with resource_terms():
+        for gap in GAP_CODES.values():
+            assert options.isdisjoint(word.strip("(),") for word in gap.advice.split()), gap.advice

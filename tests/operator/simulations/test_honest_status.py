@@ -15,7 +15,6 @@ from stowplan_operator.handlers.simulations.applied import kept_answer, new_answ
 from stowplan_operator.handlers.simulations.runs import Known, result_of, time_of
 from stowplan_operator.handlers.simulations.status import run_status, simulation_progress
 from stowplan_operator.resources.simulation import SimulationStatus
-from stowplan_operator.simulations.terms import in_resource_terms
 from support.four_ways import manifests, write_cluster
 
 
@@ -134,16 +133,15 @@ def test_retries_back_off(failures, minutes):
 
 
 @pytest.mark.parametrize(
-    ("message", "expected"),
+    ("change", "expected"),
     [
-        ("name one in spec.instanceTypesFile.", "name one in the operator's --simulation-catalog."),
-        ("choose another window (--end, --history)", "choose another window (spec.duration)"),
-        ("--base: needs -f with them", "spec.change.base: needs spec.change.manifests with them"),
-        ('"--set": shop/web-f has --set-x; run kubectl logs -n shop -f web', None),
+        ({"set": ["deploy/web:cpu=1,memory=1Gi"]}, "repeat spec.change.set for another key"),
+        ({"set": ["use --set -f"]}, 'spec.change.set: "use --set -f"'),
     ],
 )
-def test_advice_names_what_a_resource_can_use(message, expected):
-    assert in_resource_terms(message) == (expected or message)
+def test_advice_names_what_a_resource_can_use(run, tmp_path, change, expected):
+    write_cluster({key(value): value for value in manifests()}, tmp_path)
+    assert expected in run(Scheduled(change).spec, tmp_path / "cluster.json").message
 
 
 def night_of_an_undo(run, simulation, folder, cpu):

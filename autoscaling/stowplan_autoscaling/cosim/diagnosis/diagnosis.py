@@ -18,7 +18,7 @@ from stowplan_autoscaling.results.findings.causes.traits import Trait
 from stowplan_autoscaling.results.findings.wording import USAGE_UNIT, has_trait
 from stowplan_autoscaling.results.report import AutoscalerReport, Finding, FindingCost, RunReport, WorkloadReport
 from stowplan_autoscaling.results.workload_findings import recorded_findings, unrepaired
-from stowplan_autoscaling.spec.option_terms import worded_for
+from stowplan_autoscaling.spec.option_terms import is_from_options
 
 from .blockers import rules_of
 from .fix_trial import FixTrial
@@ -157,8 +157,9 @@ class Diagnosis:
 
     def _worded(self, found: Finding) -> Finding:
         """Return the finding without advice about a Simulation that its user did not write."""
-        fix = worded_for(self._world.simulation.simulation, found.fix)
-        return found if fix == found.fix else replace(found, fix=fix, evidence={**found.evidence, "advice": fix})
+        if found.cause == "cold-start" and is_from_options(self._world.simulation.simulation):
+            return replace(found, fix="", action=None)
+        return found
 
     def _check(self) -> WhatIf:
         assembly, world = self._assembly, self._world

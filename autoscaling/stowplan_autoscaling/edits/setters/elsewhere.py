@@ -6,6 +6,7 @@ from typing import Final
 
 from stowplan_autoscaling.edits.edit import Object
 from stowplan_autoscaling.loading.pools.group_objects import AUTOSCALER, VERSION
+from stowplan_autoscaling.terms import Term
 
 from . import node_groups
 
@@ -39,5 +40,5 @@ def place_of(word: str) -> str:
     """Return the hint at the --set that has a setting, or "" if the word names none."""
     autoscaler: Object = {"apiVersion": VERSION, "kind": AUTOSCALER}
     if word in node_groups.setters_of(autoscaler):
-        return f"that is a flag of the Cluster Autoscaler: use --set autoscaler/default:{word}=VALUE"
-    return f"use --set {_PLACES[word]}=VALUE" if word in _PLACES else ""
+        return f"that is a flag of the Cluster Autoscaler: use {Term.SET} autoscaler/default:{word}=VALUE"
+    return f"use {Term.SET} {_PLACES[word]}=VALUE" if word in _PLACES else ""

@@ -8,6 +8,7 @@ from msgspec.structs import replace
 
 from stowplan_autoscaling.experiment.comparison import CandidateReport, ComparisonReport, Difference
 from stowplan_autoscaling.results.releases import AfterReleases, ReleasedState
+from stowplan_autoscaling.terms import Term
 
 from . import counted, money, share_of
 
@@ -20,7 +21,7 @@ def why_unknown(effect: AfterReleases) -> str:
     if effect.obstacle == "quick":
         return "--quick rehearses no rollouts"
     if effect.obstacle == "too-many-pods":
-        return "the rollouts of so many pods are rehearsed only with --seeds"
+        return f"the rollouts of so many pods are rehearsed only with {Term.SEEDS}"
     return f"a rollout of {effect.stalled} does not finish"
 
 

@@ -24,6 +24,7 @@ from stowplan_autoscaling.experiment.judging.ranking import (
 from stowplan_autoscaling.results.coverage import Coverage
 from stowplan_autoscaling.spec.errors import some_of
 from stowplan_autoscaling.spec.measures import family_of
+from stowplan_autoscaling.terms import Term
 
 from . import against, amount, counted, money, share_of
 
@@ -102,7 +103,7 @@ def _unmeasured(goals: Sequence[GoalReport], metrics: Mapping[str, MetricReport]
     """Why there is nothing to judge although runs are finished."""
     names = ", ".join(metrics[goal.metric].title for goal in goals)
     if all(family_of(goal.metric) in _PRICED for goal in goals):
-        return f"No verdict: {names} is unknown, as no node has a price (spec.prices.file, or price of a node group)."
+        return f"No verdict: {names} is unknown, as no node has a price ({Term.PRICES}, or price of a node group)."
     return f"No verdict: no run has a value for {names}."
 
 
@@ -239,7 +240,7 @@ def _no_difference(others: Sequence[Judgement], evidence: Evidence) -> list[str]
         metrics = [family_of(name) if family_of(name) in evidence.metrics else name for name in metrics]
     unsure = dict.fromkeys(evidence.metrics[name].title for name in metrics)
     if unsure and all(each.seeds == 1 for each in evidence.differences.values()):
-        return ["No difference shown: one run is too few to tell.", "Set --seeds to 4."]
+        return ["No difference shown: one run is too few to tell.", f"Set {Term.SEEDS} to 4."]
     if unsure:
         return [f"No difference shown: the seeds do not rule one out in {some_of(list(unsure))}.", "Run more of them."]
     noise = [each for other in others for each in evidence.decision(other.name).rulings if each.kind == "noise"]

@@ -11,6 +11,7 @@ from stowplan_autoscaling.prices import PriceBook
 from stowplan_autoscaling.spec.errors import some_of
 from stowplan_autoscaling.spec.simulation import SimulationSpec
 from stowplan_autoscaling.supply.pools import INSTANCE_TYPE_LABEL, SPOT, Offer, Pool
+from stowplan_autoscaling.terms import Term, field_advice
 
 _MOST_NAMES: Final = 5
 
@@ -25,9 +26,9 @@ def unused_prices(
     """
     if not book.rows:
         return
-    yield from (f"spec.prices.file: {note}" for note in book.notes)
+    yield from (f"{Term.PRICES}: {note}" for note in book.notes)
     if book.unused_columns:
-        yield f"spec.prices.file: unused columns: {_listed(book.unused_columns)}"
+        yield f"{Term.PRICES}: unused columns: {_listed(book.unused_columns)}"
     known = {*catalog, *(_label(manifest) for manifest in objects if manifest.kind == "Node")}
     for spec in specs:
         known |= {each.name for each in spec.instance_types}
@@ -35,12 +36,12 @@ def unused_prices(
         # What other candidates have is known, too: one book serves all of them.
         known |= set(_texts([candidate.spec for candidate in spec.candidates]))
     if unpriced := [name for name in book.unpriced if name in known]:
-        yield f"spec.prices.file: rows without a price are skipped: {_listed(unpriced)}"
+        yield f"{Term.PRICES}: rows without a price are skipped: {_listed(unpriced)}"
     unknown = list(dict.fromkeys(each.instance_type for each in book.rows if each.instance_type not in known))
     if unknown:
         paid = {each.offering.instance_type for each in book.commitments} & set(unknown)
         yield (
-            "spec.prices.file: instance types that the simulation does not use: "
+            f"{Term.PRICES}: instance types that the simulation does not use: "
             f"{_listed(unknown)}{('. Committed instances are still billed' if paid else '')}"
         )
 
@@ -55,8 +56,8 @@ def doubtful_prices(
     free = [each.name for each in objects if each.kind == "Node" and each.name not in offers]
     if free and (pools or offers):
         yield (
-            f"spec.cluster: nodes without a price, which count as free: {_listed(free)}; give one to their node group, "
-            "or to their instance type in spec.instanceTypes or spec.prices.file"
+            f"nodes without a price, which count as free: {_listed(free)}; give one to their node group, "
+            f"or to their instance type with {field_advice('spec.instanceTypes or ')}{Term.PRICES}"
         )
     rows = [
         book.row(machine.name, offer.zone, SPOT)
@@ -67,7 +68,7 @@ def doubtful_prices(
     ]
     names = sorted({row.offering.instance_type for row in rows if row is not None and not row.offering.capacity_type})
     if names:
-        yield f"spec.prices.file: spot instances get the price of a row without a capacityType: {_listed(names)}"
+        yield f"{Term.PRICES}: spot instances get the price of a row without a capacityType: {_listed(names)}"
     yield from _other_zones(book, pools)
 
 
@@ -76,7 +77,7 @@ def _other_zones(book: PriceBook, pools: Sequence[Pool]) -> Iterator[str]:
     listed = {each.instance_type for each in book.rows} & {name for name, _ in bought}
     met = {each.instance_type for each in book.rows if not each.zone or (each.instance_type, each.zone) in bought}
     if names := sorted(listed - met):
-        yield f"spec.prices.file: instance types with rows only for zones in which no pool buys them: {_listed(names)}"
+        yield f"{Term.PRICES}: instance types with rows only for zones in which no pool buys them: {_listed(names)}"
 
 
 def _label(node: Manifest) -> str:

@@ -19,6 +19,7 @@ from stowplan_autoscaling.spec.errors import near, some_of
 from stowplan_autoscaling.spec.metrics import MetricsSpec
 from stowplan_autoscaling.spec.simulation import SimulationSpec
 from stowplan_autoscaling.spec.values import format_duration
+from stowplan_autoscaling.terms import field_advice
 from stowplan_scheduler.timestamps import format_time, parse_time
 
 from .applications import check_applications
@@ -125,7 +126,8 @@ def _check_tasks(spec: SimulationSpec, objects: Sequence[Manifest], known: Known
         _check_run_time(task.run_time, f"spec.workloads.tasks[{index}].runTime")
     yield from check_run_times(objects)
     if unsaid := without_run_time(spec, objects):
-        yield f"{some_of(unsaid)}: spec.workloads.tasks does not say how long its pods run: a minute is assumed"
+        not_known = field_advice("spec.workloads.tasks does not say") or "no history shows"
+        yield f"{some_of(unsaid)}: {not_known} how long its pods run: a minute is assumed"
 
 
 def _check_run_time(run: RunTime, field: str) -> None:

@@ -33,5 +33,5 @@ def hidden_kills(spec: SimulationSpec, objects: Sequence[Manifest]) -> Iterator[
         if limit != UNLIMITED and needs[name] > limit:
             yield (
                 f"{name}: its pods need {format_bytes(needs[name])} to start and have a limit of "
-                f"{format_bytes(limit)}: they would be killed, but those that start during spec.settle are not"
+                f"{format_bytes(limit)}: they would be killed, but those that start before the run are not"
             )

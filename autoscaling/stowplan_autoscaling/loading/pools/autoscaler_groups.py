@@ -30,6 +30,7 @@ from stowplan_autoscaling.spec.node_pools import NodePool
 from stowplan_autoscaling.spec.simulation import SimulationSpec
 from stowplan_autoscaling.spec.supply import ClusterAutoscalerSpec, SupplySpec
 from stowplan_autoscaling.supply.pools import KARPENTER_POOL_LABEL, POOL_LABEL
+from stowplan_autoscaling.terms import field_advice
 from stowplan_scheduler.names import ZONE_LABEL
 
 from .added_groups import added_pool
@@ -244,8 +245,8 @@ def with_node_groups(
         return spec.model_copy(update={"node_pools": tuple(pools.values())}), objects, warnings
     if flags is None and "supply" not in spec.model_fields_set:
         warnings.append(
-            "the Cluster Autoscaler's Deployment is not in the snapshot, as on GKE and AKS: default flags are assumed; "
-            "set others in spec.supply.clusterAutoscaler"
+            "the Cluster Autoscaler's Deployment is not in the snapshot, as on GKE and AKS: default flags are assumed"
+            + field_advice("; set others in spec.supply.clusterAutoscaler")
         )
     update = {"supply": SupplySpec(cluster_autoscaler=autoscaler), "node_pools": tuple(pools.values())}
     return spec.model_copy(update=update), objects, warnings
@@ -278,7 +279,7 @@ def not_simulated(spec: SimulationSpec, objects: Sequence[Manifest], settings: C
     elif not spec.node_pools and any(KARPENTER_POOL_LABEL in labels_of_node(each) for each in nodes):
         yield (
             "the snapshot has Karpenter's nodes but no NodePool, so no node autoscaler is simulated: add the NodePools "
-            "(`stowplan snapshot` reads them), or set spec.supply.none"
+            "(`stowplan snapshot` reads them)" + field_advice(", or set spec.supply.none")
         )
 
 
@@ -518,12 +519,12 @@ def _doubts(
     if assumed:
         yield (
             f"the snapshot has no limits for node groups {some_of(assumed)}: minimum 1 and no maximum are assumed. "
-            "`stowplan snapshot` reads them, or set min and max in spec.nodePools"
+            "`stowplan snapshot` reads them" + field_advice(", or set min and max in spec.nodePools")
         )
     matched = {each for group in groups.values() for each in group.ids}
     empty = sorted(each.rpartition("/")[2] for each, (_, most) in limits.items() if each not in matched and most)
     if empty:
         yield (
-            f"node groups {some_of(empty)} have no node in the snapshot that names them, so they do not scale; "
-            "describe them in spec.nodePools"
+            f"node groups {some_of(empty)} have no node in the snapshot that names them, so they do not scale"
+            + field_advice("; describe them in spec.nodePools")
         )

@@ -21,6 +21,7 @@ from stowplan_autoscaling.spec.group_edits import GroupEdit
 from stowplan_autoscaling.spec.node_pools import NodePool
 from stowplan_autoscaling.spec.simulation import SimulationSpec
 from stowplan_autoscaling.supply.pools import SPOT, Pool
+from stowplan_autoscaling.terms import Term
 from stowplan_scheduler.names import ZONE_LABEL
 
 from .instance_types import InstanceTypes
@@ -56,7 +57,7 @@ def assume_new_types(spec: SimulationSpec, types: InstanceTypes) -> None:
             continue
         shape = inferred(name)
         if shape is None:
-            hint = near(name, types.names) or "; name a catalog that has it in spec.instanceTypesFile"
+            hint = near(name, types.names) or f"; name a catalog that has it with {Term.CATALOG}"
             raise FieldError(f"NodePool {group}", f"instance type {shown(name)} is not known{hint}")
         types.assume([shape])
 

@@ -27,6 +27,7 @@ from stowplan_autoscaling.spec.errors import some_of
 from stowplan_autoscaling.spec.node_pools import InstanceType
 from stowplan_autoscaling.spec.simulation import SimulationSpec
 from stowplan_autoscaling.supply.pools import ARCH_LABEL, INSTANCE_TYPE_LABEL, ON_DEMAND, OS_LABEL, SPOT, MachineType
+from stowplan_autoscaling.terms import Term, field_advice
 from stowplan_scheduler.quantity import NANOS, parse_quantity, quantity_text
 
 from .node_groups import MAX_PODS, allocatable_of
@@ -339,14 +340,14 @@ class InstanceTypes:
                 foreign = f", times {self._per_dollar:,.2f} to match the other prices in {self.book.currency}"
             yield (
                 f"estimated prices: no price is known for {listed}, so the cost is an estimate from built-in rates "
-                f"({generic.PER_CPU} USD per vCPU and {generic.PER_GIB} per GiB an hour{foreign}); name a catalog in "
-                "spec.instanceTypesFile or a price book in spec.prices.file"
+                f"({generic.PER_CPU} USD per vCPU and {generic.PER_GIB} per GiB an hour{foreign}); name a catalog with "
+                f"{Term.CATALOG} or a price book with {Term.PRICES}"
             )
         if spot := sorted({name or "nodes without a type" for name, terms, _ in self.estimates if terms == SPOT}):
             yield (
                 f"estimated prices: no spot price is known for {some_of(spot)}: a discount of "
-                f"{self._spot_discount * 100:g}% on the on-demand price is assumed; give spot prices in "
-                "spec.prices.file, or set spec.provider.spot.discount"
+                f"{self._spot_discount * 100:g}% on the on-demand price is assumed; give spot prices with "
+                f"{Term.PRICES}" + field_advice(", or set spec.provider.spot.discount")
             )
 
 

@@ -17,6 +17,7 @@ from stowplan_autoscaling.loading.manifests import Manifest
 from stowplan_autoscaling.loading.owners import at, entries, template_of
 from stowplan_autoscaling.spec.gaps import Notices, new_gap
 from stowplan_autoscaling.spec.supply import KarpenterSpec
+from stowplan_autoscaling.terms import field_advice
 
 _IMAGE: Final = re.compile(r"(^|/)karpenter(/controller|-provider-\w+(/\w+)?|-\w*controller)?([:@]|$)")
 GATES: Final = "feature-gates"
@@ -130,7 +131,7 @@ class KarpenterFlags:
         if self._names_gates and not self._gates:
             notices.warn(
                 "Karpenter's FEATURE_GATES is not in the snapshot, so SpotToSpotConsolidation is taken to be "
-                "off: take a new snapshot, or set spec.supply.karpenter"
+                "off: take a new snapshot" + field_advice(", or set spec.supply.karpenter")
             )
         if names:
             reason = f"Karpenter runs with {', '.join(names)}, which cannot be simulated: the default is used"

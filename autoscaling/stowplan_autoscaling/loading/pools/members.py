@@ -21,6 +21,7 @@ from stowplan_autoscaling.supply.pools import (
     SPOT,
     Pool,
 )
+from stowplan_autoscaling.terms import Term
 from stowplan_scheduler.names import REGION_LABEL, ZONE_LABEL
 
 from .node_groups import GROUP_LABEL
@@ -79,6 +80,6 @@ def strangers(pools: Sequence[Pool], objects: Sequence[Manifest]) -> Iterator[st
         if left:
             kinds = some_of(sorted({f"{each.instance_type or 'no type'} {each.capacity_type}" for each in left}))
             yield (
-                f"spec.cluster: nodes that name {pool.name} stay as they are ({len(left):,}): {kinds} must be among "
-                "spec.instanceTypes, with a price"
+                f"nodes that name {pool.name} stay as they are ({len(left):,}): {kinds} must be in "
+                f"{Term.INSTANCE_TYPES}, with a price"
             )

@@ -16,6 +16,7 @@ from stowplan_autoscaling.supply.karpenter.labels import ARCH, INSTANCE_TYPE, OS
 from stowplan_autoscaling.supply.karpenter.requirement import Requirement
 from stowplan_autoscaling.supply.karpenter.requirements import Requirements
 from stowplan_autoscaling.supply.pools import ON_DEMAND
+from stowplan_autoscaling.terms import Term
 
 from .instance_types import InstanceTypes, NodeClass
 
@@ -74,13 +75,9 @@ def allowed_types(
     if not found:
         raise FieldError("", _why_none(requirements, known, types, node_class))
     if assumed := [name for name in found if name in types.inferred]:
-        warnings.append(
-            f"no catalog has {some_of(assumed)}, so built-in shapes are used; give one in spec.instanceTypesFile"
-        )
+        warnings.append(f"no catalog has {some_of(assumed)}, so built-in shapes are used; give one with {Term.CATALOG}")
     elif not (types.catalog.hardware or types.catalog.complete or types.has_own):
-        warnings.append(
-            f"there is no catalog, so it can only buy {some_of(list(found))}; name one in spec.instanceTypesFile"
-        )
+        warnings.append(f"there is no catalog, so it can only buy {some_of(list(found))}; name one with {Term.CATALOG}")
     real = [labels for name, labels in found.items() if name not in types.inferred]
     for key in (each.key for each in requirements):
         if count := sum(key not in labels and _is_unknown(key, labels) for labels in real):
@@ -123,16 +120,14 @@ def _why_none(
         wanted = list(_named([requirements[last - 1]]))
         if wanted and set(wanted).isdisjoint(names):
             unknown = f"instance type {some_of(wanted)} is not known{near(wanted[0], sorted(set(names)))}"
-            return f"{unknown}; name a catalog that has it in spec.instanceTypesFile"
+            return f"{unknown}; name a catalog that has it with {Term.CATALOG}"
     for named in (requirement for requirement in requirements if requirement.key == INSTANCE_TYPE):
         if known := sorted(set(_named([named])).intersection(names)):
             for other in requirements:
                 if not _meeting([other], known, types, node_class):
                     return f"its requirement on {other.key} rules out {some_of(known)}: change that requirement too"
     about = f": none is left after the one on {requirements[last - 1].key}" if last else ""
-    return (
-        f"no known instance type meets its requirements{about}; name a catalog that has one in spec.instanceTypesFile"
-    )
+    return f"no known instance type meets its requirements{about}; name a catalog that has one with {Term.CATALOG}"
 
 
 def allowed_zones(

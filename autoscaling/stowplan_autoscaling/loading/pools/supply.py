@@ -30,6 +30,7 @@ from stowplan_autoscaling.spec.recording import Gap
 from stowplan_autoscaling.spec.simulation import SimulationSpec
 from stowplan_autoscaling.spec.supply import SupplySpec
 from stowplan_autoscaling.supply.pools import KARPENTER_POOL_LABEL, ON_DEMAND, Offer, Pool
+from stowplan_autoscaling.terms import Term
 
 from .catalogs import catalog_of
 from .from_spec import check_stock_outs, node_offers, pool_of, pools_of
@@ -74,9 +75,7 @@ def node_supply(
     if catalog.currency and not prices.rows and not spec.prices.currency:
         prices = replace(prices, currency=catalog.currency)
     elif catalog.currency not in {"", prices.currency}:
-        warnings.append(
-            f"spec.instanceTypesFile: its prices in {catalog.currency} are not converted to {prices.currency}"
-        )
+        warnings.append(f"{Term.CATALOG}: its prices in {catalog.currency} are not converted to {prices.currency}")
     given = len(spec.node_pools)
     spec, gaps = with_class_pools(spec, objects, pool_objects.of("ComputeClass", "cloud.google.com"))
     notices.gap(*gaps, *autopilot_gap(objects))
@@ -162,9 +161,7 @@ class _ObjectPools:
             has_minimum = any(pool.min for pool in (*spec.node_pools, *(pool for _, pool in self._own)))
             engine = "karpenter" if not has_minimum else "none" if pool_objects.has_karpenter else "clusterAutoscaler"
             if engine == "none":
-                warnings.append(
-                    "spec.supply: Karpenter is not selected, because a pool has a min; nodes stay as they are"
-                )
+                warnings.append("Karpenter is not selected, because a pool has a min; nodes stay as they are")
             self.spec = self.spec.model_copy(update={"supply": SupplySpec.model_validate({engine: {}})})
         self._flags = KarpenterFlags(objects)
         if self.spec.supply.karpenter is not None:
@@ -172,7 +169,7 @@ class _ObjectPools:
             self.spec = self.spec.model_copy(update={"supply": SupplySpec(karpenter=karpenter)})
         if self._karpenters and self.spec.supply.cluster_autoscaler is not None:
             names = some_of([each.name for each in self._karpenters])
-            warnings.append(f"spec.supply: with the Cluster Autoscaler, Karpenter's NodePools are left out: {names}")
+            warnings.append(f"with the Cluster Autoscaler, Karpenter's NodePools are left out: {names}")
             self._karpenters = []
         if pool_objects.of(CLAIM, KARPENTER):
             from .karpenter import launched_nodes

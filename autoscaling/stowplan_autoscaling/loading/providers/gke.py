@@ -23,7 +23,10 @@ from stowplan_scheduler.names import ZONE_LABEL
 PACKING_SCHEDULER: Final = "gke.io/optimize-utilization-scheduler"
 PACKING_WARNING: Final = (
     f"{PACKING_SCHEDULER} is simulated as the default scheduler with MostAllocated scoring. GKE also scales down "
-    "sooner with that profile, by unpublished settings: set scaleDownUtilizationThreshold and scaleDownUnneededTime "
+    "sooner with that profile, by unpublished settings"
+)
+PACKING_ADVICE: Final = (
+    ": set scaleDownUtilizationThreshold and scaleDownUnneededTime "
     "in spec.supply.clusterAutoscaler to match what you see"
 )
 _PACKING: Final = {

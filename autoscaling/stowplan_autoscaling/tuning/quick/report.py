@@ -21,6 +21,7 @@ from stowplan_autoscaling.inputs.amounts import HOURS_PER_MONTH
 from stowplan_autoscaling.inputs.keys import REPLICATED, Key
 from stowplan_autoscaling.results.review import Review
 from stowplan_autoscaling.spec.errors import some_of
+from stowplan_autoscaling.spec.option_terms import terms_of
 from stowplan_autoscaling.tuning import sentences
 from stowplan_autoscaling.tuning.changes import CURRENT, TUNED, batches_of
 from stowplan_autoscaling.tuning.cluster import has_autoscaler
@@ -77,6 +78,8 @@ class _Reporter:
         search, loaded, small = self._search, self._loaded, self._search.small
         jobs = JobGroups(loaded, search.rules, search.lookback)
         by_hand = sentences.by_hand(search, self._subjects, self._changes, jobs.changes)
+        with terms_of(loaded.simulation):
+            coverage = coverage_of(search.plan, {}, None)
         report = replace(
             sentences.new_report(search, self._subjects),
             status="unconfirmed" if small and small.confirmed is None else "nothing to change",
@@ -92,7 +95,7 @@ class _Reporter:
             backtest=search.backtest,
             by_hand=(*notes_of(jobs.shortages), *by_hand),
             opportunities=notes_of({name: own.choice for name, own in self._subjects.items() if own.choice}),
-            coverage=coverage_of(search.plan, {}, None),
+            coverage=coverage,
             unchecked=_UNCHECKED,
             rollouts=rollouts_of([loaded]),
             is_quick=True,

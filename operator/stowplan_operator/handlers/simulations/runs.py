@@ -12,7 +12,6 @@ from stowplan_autoscaling.one_line import one_line
 from stowplan_operator.handlers.observed import Observed, integer, mapping, text
 from stowplan_operator.resources.run_status import MAX_WARNINGS
 from stowplan_operator.simulations.messages import TRANSIENT, Outcome, RunError, Trial
-from stowplan_operator.simulations.terms import in_resource_terms
 from stowplan_scheduler.timestamps import NANOSECONDS, TimestampError, format_time, parse_time
 
 from .settings import Allowance, SimulationSettings, allowance_of
@@ -120,10 +119,10 @@ def result_of(outcome: Outcome) -> dict[str, Any]:
     """Return an outcome as a result for status, without the times and the report."""
     found = {
         "reason": outcome.reason,
-        "message": one_line(in_resource_terms(outcome.message))[:_LONGEST],
+        "message": one_line(outcome.message)[:_LONGEST],
         "verdict": outcome.verdict,
         "recommended": outcome.recommended,
-        "warnings": [one_line(in_resource_terms(line))[:_LONGEST] for line in outcome.warnings[:MAX_WARNINGS]],
+        "warnings": [one_line(line)[:_LONGEST] for line in outcome.warnings[:MAX_WARNINGS]],
         "durationSeconds": round(outcome.duration),
         "predicted": figures_of(outcome.predicted),
         "drills": outcome.drills,

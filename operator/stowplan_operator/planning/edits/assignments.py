@@ -10,6 +10,7 @@ from math import prod
 from typing import Final
 
 from stowplan_autoscaling.inputs.errors import FieldError, InputError, shown
+from stowplan_autoscaling.terms import Term
 
 from .lookup import Reference, Selection, parse_target
 
@@ -34,7 +35,7 @@ class Assignment:
     @property
     def option(self) -> str:
         """Return the option that makes this assignment."""
-        return f"--set {self.subject}:{self.key}={self.value}"
+        return f"{Term.SET} {self.subject}:{self.key}={self.value}"
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -52,7 +53,7 @@ def alternatives_of(arguments: Sequence[str]) -> list[Alternative]:
     count = prod(map(len, choices))
     if count > MOST_ALTERNATIVES:
         message = f"the values make {count:,} alternatives: at most {MOST_ALTERNATIVES} are allowed"
-        raise InputError("--set", "", "", message)
+        raise InputError(str(Term.SET), "", "", message)
     if count == 1:
         return [Alternative(assignments=[values[0] for values in choices])]
     alternatives: dict[str, Alternative] = {}
@@ -91,15 +92,15 @@ def _description(varied: Sequence[Assignment]) -> str:
 
 def _parse(argument: str) -> list[Assignment]:
     if len(argument) > _LONGEST:
-        raise InputError("--set", "", "", f"at most {_LONGEST:,} characters are allowed: use --patch")
+        raise InputError(str(Term.SET), "", "", f"at most {_LONGEST:,} characters are allowed: use {Term.PATCH}")
     found = _ARGUMENT.fullmatch(argument.strip())
     if found is None:
-        raise InputError("--set", "", "", f"{shown(argument)}: {_FORM}")
+        raise InputError(str(Term.SET), "", "", f"{shown(argument)}: {_FORM}")
     subject, key, text = (part.strip() for part in found.groups())
     try:
         target, values = parse_target(subject), _values(text)
     except FieldError as error:
-        raise InputError.of(f"--set {subject}:{key}", "", error) from None
+        raise InputError.of(f"{Term.SET} {subject}:{key}", "", error) from None
     return [Assignment(subject=subject, target=target, key=key, value=value) for value in values]
 
 
@@ -119,5 +120,5 @@ def _values(text: str) -> list[str]:
     if not all(values):
         raise FieldError("", "a value is missing; null removes a field")
     if any(re.match(r"[\w.@/:-]+=", value) for value in values[1:]):
-        raise FieldError("", "commas separate alternative values: repeat --set for another key")
+        raise FieldError("", f"commas separate alternative values: repeat {Term.SET} for another key")
     return list(dict.fromkeys(values))

@@ -28,6 +28,7 @@ from stowplan_autoscaling.loading.owners import RECORDED_POD, at, controller_in,
 from stowplan_autoscaling.loading.pools.group_objects import is_fixed_group, is_new_group
 from stowplan_autoscaling.loading.showing import is_stored
 from stowplan_autoscaling.spec.errors import some_of
+from stowplan_autoscaling.terms import Term
 from stowplan_operator.planning.base import is_read
 from stowplan_operator.planning.mistakes import refuse_mistakes
 from stowplan_operator.resources.scheduler_profile import KIND as PROFILE_KIND
@@ -42,7 +43,6 @@ from .patch_files import ObjectPatch
 from .withheld import WithheldFields
 
 _LARGEST_FACTOR: Final = 1000
-_NOT_STORED: Final = "snapshots and results do not hold this field: use --patch or -f"
 _NAMING: Final = ("name", "namespace")
 _WHOLLY_READ: Final = ("apps", "autoscaling", "batch", "karpenter.sh")
 """In these API groups, a kind that is not simulated is a typo."""
@@ -95,7 +95,7 @@ class Editor:
                     if all(other.target.kind != kind for other in assignments):
                         self._warn_of_converted(assignment, kind)
             except FieldError as error:
-                raise InputError.of(f"--set {assignment.subject}:{assignment.key}", "", error) from None
+                raise InputError.of(f"{Term.SET} {assignment.subject}:{assignment.key}", "", error) from None
 
     def restore(self, live: Object, fields: Iterable[FieldEdit], source: str) -> None:
         """Give fields of an object their old values. Raises InputError."""
@@ -127,7 +127,7 @@ class Editor:
     def _patch(self, patch: ObjectPatch) -> None:
         target = patch.target
         if target.kind in {PROFILE_KIND, CONFIGURATION_KIND}:
-            raise FieldError("", "cannot be patched: give the whole manifest with -f")
+            raise FieldError("", f"cannot be patched: give the whole manifest with {Term.MANIFESTS}")
         if stub := _unread_object(target):
             self._open(stub, patch.source)
             return
@@ -135,9 +135,12 @@ class Editor:
         namespaces = sorted({Identity.of(live).namespace for live in selected})
         if isinstance(target, Selection) and not target.namespace and len(namespaces) > 1:
             if target.labels is None and not target.name:
-                message = f"selects objects in {some_of(namespaces)}: add a namespace or a labelSelector, or pass -n"
+                remedy = f"add a namespace or a labelSelector, or pass {Term.NAMESPACE}"
+                message = f"selects objects in {some_of(namespaces)}: {remedy}"
                 raise FieldError("", message)
-            self._warnings.append(f"{patch.source} is applied in {some_of(namespaces)}; -n limits it to one namespace")
+            self._warnings.append(
+                f"{patch.source} is applied in {some_of(namespaces)}; {Term.NAMESPACE} limits it to one namespace"
+            )
         for live in selected:
             try:
                 self._patch_object(live, patch)
@@ -187,7 +190,7 @@ class Editor:
                     raise FieldError(spelled(live), str(error)) from None
         if skipped:
             self._warnings.append(
-                f"--set leaves out {some_of(list(dict.fromkeys(skipped)))}, where {assignment.key} is not set"
+                f"{Term.SET} leaves out {some_of(list(dict.fromkeys(skipped)))}, where {assignment.key} is not set"
             )
         # The min and the max of a fixed group are one setting, which either key may have made already.
         is_repeat = (
@@ -217,7 +220,7 @@ class Editor:
             set_amount(new, assignment.key, assignment.value)
         except AbsentError:
             if edit.withheld.overlaps(parse_path(assignment.key)):
-                raise FieldError("", _NOT_STORED) from None
+                raise _not_stored("") from None
             raise
         _check(edit.new, new)
         known = {mistake.field for mistake in refused_names(edit.new)}
@@ -233,11 +236,11 @@ class Editor:
             if leaf.old == {} and not leaf.lists and edit.withheld.overlaps(leaf.keys):
                 # The snapshot says only that this mapping is set, so the undo could not restore it.
                 # Within a list, the withheld field may be that of another item.
-                raise FieldError(leaf.shown, _NOT_STORED)
+                raise _not_stored(leaf.shown)
             if leaf.new is not None and leaf.shown in edit.assigned:
                 raise FieldError("", "is set twice: for alternatives, separate the values with commas")
             if row and leaf.new not in (None, {}, []) and not is_stored(leaf.new, leaf, row.kept):
-                raise FieldError(leaf.shown, _NOT_STORED)
+                raise _not_stored(leaf.shown)
         edit.assigned.update(leaf.shown for leaf in leaves)
         edit.new = new
         return {leaf.path for leaf in leaves}
@@ -248,7 +251,9 @@ class Editor:
         if isinstance(target, Selection) and target.kind == simulated_kind(kind):
             converted = target._replace(kind=kind, group="")
             if names := [spelled(value) for value in self._lookup.objects if converted.matches(value)]:
-                self._warnings.append(f"--set {assignment.subject} leaves out {some_of(names)}; * selects every kind")
+                self._warnings.append(
+                    f"{Term.SET} {assignment.subject} leaves out {some_of(names)}; * selects every kind"
+                )
 
     def _warn_if_scaled(self, workloads: Iterable[Object]) -> None:
         keys = set(map(key_of, workloads))
@@ -310,3 +315,7 @@ def _check(old: Object, new: Object) -> None:
     if "spec" in old and not isinstance(new.get("spec"), dict):
         raise FieldError("spec", "must be a mapping")
     check_fields(new["kind"], new)
+
+
+def _not_stored(field: str) -> FieldError:
+    return FieldError(field, f"snapshots and results do not hold this field: use {Term.PATCH} or {Term.MANIFESTS}")

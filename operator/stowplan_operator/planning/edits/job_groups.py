@@ -12,6 +12,7 @@ from stowplan_autoscaling.inputs.leaves import Leaf
 from stowplan_autoscaling.loading.changed_fields import is_lower
 from stowplan_autoscaling.loading.checks.api_fields import check_fields
 from stowplan_autoscaling.loading.owners import at, entries, template_in
+from stowplan_autoscaling.terms import Term
 
 
 def group_of(template: Object) -> Key:
@@ -38,4 +39,4 @@ def check_template(template: Object, changed: Sequence[Leaf]) -> None:
             limit = at(container, "resources", "limits").get(resource)
             if is_lower(limit, request):
                 problem = f"the {resource} request of {container.get('name')} ({request}) is above its limit ({limit})"
-                raise FieldError("", f"{problem}: change the other one in an earlier --set")
+                raise FieldError("", f"{problem}: change the other one in an earlier {Term.SET}")

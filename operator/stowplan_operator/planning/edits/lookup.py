@@ -61,8 +61,8 @@ _KINDS: Final = _SHORT_NAMES | {
 _OF_GROUPS: Final = ("Pod", *BATCH)
 """These simulated kinds may also name a group of one-off pods."""
 _NOT_SIMULATED: Final = (
-    "the settings of this kind are not simulated. To ask about warm spare capacity, plan placeholder pods with -f "
-    "(pause pods of a negative priority). To ask about requests, set them on the pods that it makes"
+    "the settings of this kind are not simulated. To ask about warm spare capacity, plan a manifest of placeholder "
+    "pods (pause pods of a negative priority). To ask about requests, set them on the pods that it makes"
 )
 _TYPO: Final = 0.82
 

@@ -19,6 +19,7 @@ from stowplan_autoscaling.inputs.yaml_reader import read_yaml
 from stowplan_autoscaling.loading.kinds import check_spelling
 from stowplan_autoscaling.loading.owners import at
 from stowplan_autoscaling.spec.errors import near
+from stowplan_autoscaling.terms import Term
 from stowplan_operator.planning.manifest_files import contents_of, read_side
 from stowplan_scheduler.selectors import SelectorError
 
@@ -27,7 +28,7 @@ from .lookup import Reference, Selection
 _KUSTOMIZATIONS: Final = (KUSTOMIZATION, "kustomization.yml", "Kustomization")
 _LISTS: Final = ("resources", "patchesStrategicMerge", "patches", "patchesJson6902")
 _READ: Final = ("apiVersion", "kind", "metadata", *_LISTS)
-_RENDER: Final = "render the whole overlay instead: kustomize build DIR | stowplan plan -f -"
+_RENDER: Final = "render the whole overlay with `kustomize build`, and give its output to"
 
 
 class ObjectPatch(NamedTuple):
@@ -111,12 +112,16 @@ def _beside(folder: Path | None, name: object, source: str, where: str) -> str:
 def _read_component(component: Object, source: str, folder: Path | None, found: PatchFiles) -> None:
     for name, value in component.items():
         if name not in _READ or (name == "resources" and value and component.get("kind") != "Component"):
-            raise InputError(source, "", name, f"--patch reads only the patches of a kustomization; {_RENDER}")
+            raise InputError(
+                source, "", name, f"{Term.PATCH} reads only the patches of a kustomization; {_RENDER} {Term.MANIFESTS}"
+            )
         if name in _LISTS and not isinstance(value, list | None):
             raise InputError(source, "", name, "must be a list")
     found.resources += [_beside(folder, name, source, "resources") for name in component.get("resources") or ()]
     if unpatched := dig(component, "metadata", "annotations", UNPATCHED):
-        found.warnings.append(f"no patch makes this part of the change: {unpatched}. Add it with --set to simulate it")
+        found.warnings.append(
+            f"no patch makes this part of the change: {unpatched}. Add it with {Term.SET} to simulate it"
+        )
     # The nodes that a drill asks for are part of its fix and of the cost, though Kustomize must not apply them.
     nodes = None if folder is None else folder / NODES_FILE
     if nodes is not None and nodes.is_file() and NODES_NOTE.encode() in contents_of(str(nodes)):
@@ -155,7 +160,9 @@ def _targeted(target: Object, file: str, where: str) -> Reference | Selection:
             raise InputError(file, "", f"{where}.target.{part}", f"unknown field{hint}")
     annotations = str(target.get("annotationSelector") or "")
     if annotations and not is_mark(annotations):
-        message = f"snapshots withhold most annotations: select by name, namespace or label; or {_RENDER}"
+        message = (
+            f"snapshots withhold most annotations: select by name, namespace or label; or {_RENDER} {Term.MANIFESTS}"
+        )
         raise InputError(file, "", f"{where}.target.annotationSelector", message)
     kind, name, namespaces, group = (text.replace("\\.", ".") for text in expressions.values())
     labels = str(target.get("labelSelector") or "")

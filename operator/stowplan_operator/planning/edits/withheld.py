@@ -14,6 +14,7 @@ from stowplan_autoscaling.inputs.shapes import WITHHELD
 from stowplan_autoscaling.loading.owners import at, entries, template_in
 from stowplan_autoscaling.loading.pools.autoscaler_flags import autoscaler_arguments, is_autoscaler
 from stowplan_autoscaling.loading.pools.karpenter_flags import is_karpenter, karpenter_arguments
+from stowplan_autoscaling.terms import Term
 
 _EDITED: Final = "edited"
 """Stands for the checksum of a field whose new value is known only in part."""
@@ -70,7 +71,9 @@ class WithheldFields:
             flags = autoscaler_arguments(rest) if is_autoscaler(after) else karpenter_arguments(rest)
             stored = {str(flag).partition("=")[0] for flag in before["args"]}
             if any(flag.partition("=")[0] in stored for flag in flags):
-                raise FieldError(_ARGS, "the snapshot does not say which flags stand here: give the manifest with -f")
+                raise FieldError(
+                    _ARGS, f"the snapshot does not say which flags stand here: give the manifest with {Term.MANIFESTS}"
+                )
 
     def note_merge(self, patch: Object) -> None:
         """Record what a strategic merge patch does."""
