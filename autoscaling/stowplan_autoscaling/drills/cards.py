@@ -11,7 +11,7 @@ from stowplan_autoscaling.answers.blocks import FindingCard, LabelledLine
 from stowplan_autoscaling.answers.clauses import sentence
 from stowplan_autoscaling.experiment.judging.fault_rules import SEVERITY
 from stowplan_autoscaling.experiment.wording import counted, money
-from stowplan_autoscaling.experiment.wording.finding_cards import finding_card
+from stowplan_autoscaling.experiment.wording.finding_cards import finding_card, untried_line
 from stowplan_autoscaling.results.findings.causes.traits import Trait
 from stowplan_autoscaling.results.findings.templates import named
 from stowplan_autoscaling.results.findings.wording import has_trait
@@ -117,14 +117,15 @@ def _is_for(fix: Fix, found: Finding) -> bool:
 
 def _action(drill: DrillResult, fix: Fix, found: Finding) -> LabelledLine:
     """Return the line of a fix, whose label says whether it ran and with what result."""
-    text = sentence(fix.text)
+    advice = fix.text
     if not set(found.objects) <= set(fix.objects):
-        text += f" That is for {named(fix.objects)}."
+        advice += f". That is for {named(fix.objects)}"
+    text = sentence(advice)
     if fix.confirmed:
         others = " and its other fixes" if len(drill.fixes) > 1 else ""
         return LabelledLine("Fix", f'{text} The drill "{drill.title}" passes with that{others}.')
     if fix.has_failed:
         return LabelledLine("", f"This edit was simulated, and did not help: {text} {sentence(fix.why_not)}")
-    if fix.change:
-        return LabelledLine("Try", f"{text} {sentence(fix.why_not or 'it was not run')}")
-    return LabelledLine("By hand", text)
+    if fix.change and fix.why_not:
+        return LabelledLine("Try", f"{text} {sentence(fix.why_not)}")
+    return untried_line(advice)

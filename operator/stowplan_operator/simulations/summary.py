@@ -20,6 +20,7 @@ from stowplan_autoscaling.experiment.wording.subject import Subject
 from stowplan_autoscaling.experiment.wording.verdict import cost_doubt
 from stowplan_autoscaling.one_line import one_line
 from stowplan_autoscaling.results.findings.edits import set_argument
+from stowplan_autoscaling.results.findings.wording import advice_for_need
 from stowplan_operator.planning.gate import HARM, NOT_EVALUATED, statuses_of, tripped
 from stowplan_operator.planning.predictions import prediction_of
 from stowplan_operator.planning.question import Answer
@@ -146,12 +147,15 @@ def _objections(report: ComparisonReport, candidate: CandidateReport) -> Iterato
 
 
 def _finding(finding: Finding) -> dict[str, Any]:
-    entry = _entry(finding.code, next(iter(finding.objects), ""), finding.message or finding.text, finding.fix)
+    # As on a terminal, general advice that no run can try is left out.
+    is_shown = finding.action is not None or finding.trial == "failed"
+    fix = finding.fix if is_shown else advice_for_need(finding)
+    entry = _entry(finding.code, next(iter(finding.objects), ""), finding.message or finding.text, fix)
     settings = [set_argument(edit) for edit in finding.edits]
     # A part of the edits would pass for the fix that was tried.
     if settings and len(settings) <= MAX_ITEMS and max(map(len, settings)) <= LONGEST_TEXT:
         entry["set"] = settings
-    if finding.fix:
+    if fix:
         entry["trial"] = finding.trial
     if finding.cost.monthly:
         entry["costPerMonth"] = f"{finding.cost.monthly:.2f}"

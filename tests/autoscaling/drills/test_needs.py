@@ -8,6 +8,7 @@ from stowplan_autoscaling.drills import Settings
 from stowplan_autoscaling.drills.advice import worse_losses
 from stowplan_autoscaling.drills.result import DrillResult, worsened
 from stowplan_autoscaling.drills.targets import critical_nodes, exposed
+from stowplan_autoscaling.experiment.wording.finding_cards import finding_card
 from stowplan_autoscaling.inputs.errors import InputError
 from stowplan_autoscaling.inputs.needs import MIN_READY, Need
 from stowplan_autoscaling.loading.load import load_simulation
@@ -294,6 +295,9 @@ def test_the_fix_for_an_eviction_suits_the_workload(need, said):
     # A plain workload gets an edit, and no words in its place.
     assert respecting(found, {WEB: Need()}).fix == ""
     assert said in respecting(found, {WEB: need}).fix
+    advice = finding_card(respecting(found, {WEB: need})).lines[-1]
+    assert advice.label == ""
+    assert advice.text.startswith("This may help, but was not simulated: ")
 
 
 @pytest.mark.parametrize(("zones", "worse"), [("b", ()), ("ab", (WEB,))])

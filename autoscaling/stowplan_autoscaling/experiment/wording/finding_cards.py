@@ -6,9 +6,10 @@ import shlex
 from collections.abc import Iterator, Mapping, Sequence
 
 from stowplan_autoscaling.answers.blocks import FindingCard, LabelledLine
+from stowplan_autoscaling.answers.clauses import sentence
 from stowplan_autoscaling.experiment import comparison
 from stowplan_autoscaling.results.findings.templates import capitalized, number_range
-from stowplan_autoscaling.results.findings.wording import action_of, is_kept_anyway
+from stowplan_autoscaling.results.findings.wording import action_of, advice_for_need, is_kept_anyway
 from stowplan_autoscaling.results.report import ClusterQuote, Finding, FixEdit
 
 from . import seconds
@@ -30,6 +31,8 @@ def finding_card(found: Finding, command: str = "", *, seeds: int = 0) -> Findin
         command = command if found.edits else action.command
     elif found.trial == "failed":
         lines.append(LabelledLine("", "The usual edit for this cause was simulated, and did not help."))
+    elif advice := advice_for_need(found):
+        lines.append(untried_line(advice))
     amount = ""
     if found.cost.monthly and not is_kept_anyway(found):
         amount = f"costs {number_range([found.cost.monthly], 'money')} a month"
@@ -44,6 +47,11 @@ def finding_card(found: Finding, command: str = "", *, seeds: int = 0) -> Findin
         command=command if action else "",
         map_key=text,
     )
+
+
+def untried_line(advice: str) -> LabelledLine:
+    """Return the line for advice that no run has tried, which is therefore no `Fix`, `Try` or `Next`."""
+    return LabelledLine("", sentence(f"this may help, but was not simulated: {advice}"))
 
 
 def _quote_lines(quotes: Sequence[ClusterQuote]) -> Iterator[LabelledLine]:

@@ -225,7 +225,12 @@ def _has_catalog_fix(found: Finding) -> bool:
 
 
 def _is_untried_edit(found: Finding) -> bool:
-    return _has_catalog_fix(found) and not isinstance(fix_of(found), Next)
+    return bool(advice_for_need(found)) or (_has_catalog_fix(found) and not isinstance(fix_of(found), Next))
+
+
+def advice_for_need(found: Finding) -> str:
+    """Return the advice for workloads that the usual edit does not suit, or "". No run can try it."""
+    return found.fix if "is_for_need" in found.evidence and not found.edits else ""
 
 
 def _next_command(found: Finding) -> str:
