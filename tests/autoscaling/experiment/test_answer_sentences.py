@@ -24,6 +24,9 @@ def test_a_headline_has_at_most_two_sentences_on_two_lines():
     [
         (GivenChange(sets=["hpa/web:max=8"]), ""),
         (GivenChange(["-f", "a.yaml"], ["deploy/api:cpu=1"]), "-f a.yaml --set deploy/api:cpu=1 "),
+        (GivenChange(sets=["hpa/web:target=30"]), "--set hpa/web:target=30 "),
+        (GivenChange(sets=["deploy/shop/web:cpu=100m"]), "--set deploy/shop/web:cpu=100m "),
+        (GivenChange(sets=["hpa/staging/web:max=8"]), "--set hpa/staging/web:max=8 "),
         (GivenChange(sets=["hpa/*:max=8"]), None),
         (GivenChange(sets=["hpa/web:spec.maxReplicas=8"]), None),
         (None, None),

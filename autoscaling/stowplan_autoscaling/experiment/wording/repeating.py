@@ -5,12 +5,18 @@ from __future__ import annotations
 import shlex
 from collections.abc import Mapping, Sequence
 from dataclasses import dataclass, field
-from typing import NamedTuple
+from typing import Final, NamedTuple
 
 from stowplan_autoscaling.inputs.keys import Key
 from stowplan_autoscaling.results.report import Finding
 
 from .finding_cards import edit_command
+
+_SEPARATE_KEYS: Final = frozenset({
+    "load", "replicas", "cpu", "cpuLimit", "memory", "memoryLimit", "target", "min", "max", "instanceTypes",
+    "consolidationPolicy", "consolidateAfter",
+})  # fmt: skip
+"""No two of these keys of --set write the same field."""
 
 
 class GivenChange(NamedTuple):
@@ -54,15 +60,20 @@ def command_with_change(found: Finding, options: Sequence[str], change: GivenCha
     """Return the command, or "" if the change cannot be repeated. An edit takes the place of a --set of its key."""
     if change is None:
         return ""
-    edited = {(Key.parse(edit.object).name, edit.key) for edit in found.edits}
     words = [*options, *change.file_options]
     for argument in change.sets:
         target, _, setting = argument.partition(":")
-        name, key = target.rpartition("/")[2], setting.partition("=")[0]
-        if (name, key) in edited:
+        key = setting.partition("=")[0]
+        edited = {edit.key for edit in found.edits if _may_name(target, Key.parse(edit.object))}
+        if key in edited:
             continue
-        if "*" in name or any(name == other for other, _ in edited):
+        if "*" in target or (edited and not _SEPARATE_KEYS.issuperset({key, *edited})):
             # Two keys may name the same field, and `plan` refuses a field that is set twice.
             return ""
         words += ["--set", argument]
     return edit_command(found, words)
+
+
+def _may_name(target: str, key: Key) -> bool:
+    """Return whether the target of a --set, such as hpa/web or hpa/shop/web, has an object's name and namespace."""
+    return target.split("/", 1)[-1] in {key.name, key.path}
