@@ -10,9 +10,16 @@ from msgspec.structs import replace
 
 from stowplan_autoscaling.answers.blocks import Answer, Paragraph
 from stowplan_autoscaling.answers.markdown import escaped, markdown
-from stowplan_autoscaling.experiment.comparison import Finding, Rank, SettingReport, VerdictReport
+from stowplan_autoscaling.experiment.comparison import (
+    Finding,
+    Rank,
+    SettingReport,
+    VerdictReport,
+    WorkloadEffect,
+    WorkloadSize,
+)
 from stowplan_autoscaling.experiment.wording.answer import answer_of
-from stowplan_autoscaling.experiment.wording.explanations import change_explanations
+from stowplan_autoscaling.experiment.wording.explanations import change_explanations, replicas_for_requests
 from stowplan_autoscaling.experiment.wording.parts import ranking_table
 from stowplan_operator.cli.output.answer import print_answer
 from stowplan_operator.cli.output.compare_tables import print_comparison
@@ -92,6 +99,19 @@ def test_the_explanations_of_a_change_have_no_title_without_room_for_one(other_l
     print_answer(Answer("plan", [*[Paragraph("a line")] * other_lines, why]), screen, {})
     assert (why.title in screen.getvalue()) == has_room
     assert (held.text in screen.getvalue()) == has_room
+
+
+@pytest.mark.parametrize(
+    ("replicas", "request_cores", "unit", "is_explained"),
+    [(20, 0.5, "%", True), (20, 1, "%", False), (10, 0.5, "%", False), (0, 0.5, "%", False), (20, 0.5, "", False)],
+)
+def test_replicas_that_a_lower_request_adds_are_explained(replicas, request_cores, unit, is_explained):
+    held = Finding(objects=("web", "hpa"), evidence={"metric": "cpu", "metric_unit": unit}, text="", seeds=(1,))
+    before = WorkloadSize(replicas=10, cpu=10, memory=0, monthly=0)
+    after = replace(before, replicas=replicas, cpu=replicas * request_cores)
+    effect = WorkloadEffect(workload="web", before=before, after=after)
+    paragraph = replicas_for_requests(SimpleNamespace(explanations=[held], workloads=[effect]))
+    assert ("a lower request adds replicas" in paragraph.text) == is_explained
 
 
 def test_a_finding_of_all_candidates_is_shown_once():

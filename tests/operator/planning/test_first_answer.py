@@ -1,6 +1,7 @@
 """The first answer is read from the cluster, and each fix fits its cause."""
 
 import json
+import re
 
 import pytest
 
@@ -108,3 +109,12 @@ def test_the_fix_for_the_example_s_kept_nodes_includes_the_timers(tmp_path):
     assert kept.trial == "fixed"
     timers = {f"nodepool/{pool}:consolidateAfter=1m" for pool in ("default", "batch")}
     assert timers < set(map(set_argument, kept.edits))
+
+
+def test_the_parts_of_one_workload_s_cost_add_up_and_its_next_step_keeps_the_selection(tmp_path):
+    options = "--example --no-replay --no-report --only bookshop/storefront".split()
+    answer = " ".join(invoke("plan", *options, "--results", tmp_path).stdout.split())
+    titles = "storefront is", "Used by pods", "but idle"
+    share, used, idle = (int(re.search(rf"{title} (\d+)", answer)[1]) for title in titles)
+    assert used + idle == share
+    assert "stowplan tune --quick --example --only bookshop/storefront" in answer

@@ -26,7 +26,7 @@ from .changes import change_blocks
 from .checked import all_do_harm, doubt_blocks, effect_blocks
 from .cluster_answer import cluster_answer, is_about_cluster
 from .effect import untested_setting
-from .explanations import change_explanations
+from .explanations import change_explanations, replicas_for_requests
 from .finding_cards import Patches, finding_card
 from .growth import first_limits, growth_verdict, limit_blocks
 from .harm_cards import CommandOf, gap_card, harm_cards, of_candidates
@@ -68,6 +68,10 @@ def answer_of(
             cluster_answer(narrowed(report), options, with_costs=with_costs, patches=patches, details=details),
             report.node_groups,
         )
+    labels = labels_of(report)
+    report = with_labels(report, labels)
+    if asked is not None:
+        asked = replace(asked, patches={labels.get(name, name): written for name, written in asked.patches.items()})
     verdict = growth_verdict(report) or verdict_of(report)
     blocks: list[Block] = [parts.incomplete(report), *verdict.paragraphs]
     told: list[Finding] = []
@@ -86,8 +90,7 @@ def answer_of(
     if report.review and report.review.undo and len(report.candidates) == 2:
         blocks = payback_blocks(report, report.review.undo, blocks)
         lines += _PAYBACK_LINES
-    answer = with_labels(Answer(report.name, blocks, lines=lines), labels_of(report))
-    return with_group_names(answer, report.node_groups)
+    return with_group_names(Answer(report.name, blocks, lines=lines), report.node_groups)
 
 
 def _behind_gaps(report: ComparisonReport) -> list[Finding]:
@@ -124,7 +127,7 @@ def _change_blocks(
         blocks.append(Paragraph(test.why, is_apart=True))
     blocks += [
         *effect_blocks(report, subjects, verdict),
-        Listing("Fixed", parts.by_candidate(fixed), most=2),
+        Listing("Fixed", parts.by_candidate(fixed), most=2, is_folded=all_do_harm(subjects)),
         FindingList(_cards(remaining, command_of), title="Still a problem", most=_CARDS, least=1),
         FindingList(_cards(elsewhere, command_of), title="Already a problem", most=1),
     ]
@@ -192,7 +195,10 @@ def _figures(report: ComparisonReport, subjects: Sequence[Subject], *, details: 
         return [parts.ranking_table(report), Paragraph(parts.table_note(report), "note")]
     if len(subjects) == 1 and not details and _has_moot_figures(subjects[0]):
         return [replace(parts.ranking_table(report), title="Before and after", is_folded=True)]
-    blocks = comparison_blocks(subjects[0]) if len(subjects) == 1 else alternative_blocks(report)
+    if len(subjects) == 1:
+        blocks = [*comparison_blocks(subjects[0]), replicas_for_requests(subjects[0].candidate)]
+    else:
+        blocks = alternative_blocks(report)
     candidates = sorted(report.candidates, key=lambda candidate: not candidate.is_baseline)
     blocks.append(job_table(candidates, is_relevant=any(subject.concerns_jobs for subject in subjects)))
     if not details:

@@ -18,7 +18,6 @@ from stowplan_scheduler.quantity import QuantityError, parse_quantity
 
 from . import counted
 from .field_phrases import field_text, phrases_of, short_name
-from .labels import labels_of
 
 _FIELDS: Final = 3
 """So many fields of an object fit on its line."""
@@ -36,10 +35,10 @@ _Row = tuple[str, str]
 def change_blocks(report: ComparisonReport, *, details: bool) -> list[Table]:
     """Return a row for each change, and a folded table of every field if those rows leave some out."""
     diffs = {one.name: _diff_of(report, one.name) for one in report.candidates if not one.is_baseline}
-    everything = _table("Change", {name: _field_rows(diff) for name, diff in diffs.items()}, labels_of(report))
+    everything = _table("Change", {name: _field_rows(diff) for name, diff in diffs.items()})
     if details:
         return [everything]
-    shown = _table("Change", {name: _short_rows(diff) for name, diff in diffs.items()}, labels_of(report))
+    shown = _table("Change", {name: _short_rows(diff) for name, diff in diffs.items()})
     if len(shown.rows) <= _ROWS and not any(map(_is_cut, diffs.values())):
         return [shown]
     return [
@@ -59,12 +58,12 @@ def _diff_of(report: ComparisonReport, name: str) -> list[ObjectChange]:
     return _harmful_first(report, name, _with_autoscaler_settings(_with_new_profiles(report.review.diff_of(name))))
 
 
-def _table(title: str, rows: Mapping[str, Sequence[_Row]], labels: Mapping[str, str]) -> Table:
+def _table(title: str, rows: Mapping[str, Sequence[_Row]]) -> Table:
     """Return each row once. Unless all candidates have the same rows, it begins with those that have it."""
     owners: dict[_Row, list[str]] = defaultdict(list)
     for name, own in rows.items():
         for row in dict.fromkeys(own):
-            owners[row].append(labels.get(name, name))
+            owners[row].append(name)
     columns, cells = [_OBJECT, Column("")], [[Cell(subject), Cell(text)] for subject, text in owners]
     if any(len(names) < len(rows) for names in owners.values()):
         whose = [some_of(names) if len(names) < len(rows) else "all" for names in owners.values()]

@@ -146,7 +146,8 @@ def _finding_blocks(
     def card(found: Finding) -> FindingCard:
         shown = finding_card(found, edit_command(found, options, patches), seeds=len(report.seeds))
         if found.code == IDLE_REQUESTS:
-            return replace(shown, command=f"{shown.command} {shlex.join(options)}".rstrip())
+            selection = [word for name in report.only for word in ("--only", name)]
+            return replace(shown, command=f"{shown.command} {shlex.join([*options, *selection])}".rstrip())
         return shown
 
     if not findings:

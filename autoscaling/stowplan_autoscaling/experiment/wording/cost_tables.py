@@ -81,6 +81,9 @@ def money_table(report: ComparisonReport) -> Table:
         # The last row takes the rounding of the others, so that the rows add up to the total.
         rest = round(bill.total, places) - sum(round(amount, places) for amount in amounts.values())
         amounts["Not requested by any pod"] = max(rest, 0.0)
+    elif bill.used is not None and bill.idle is not None:
+        # A finding repeats the idle amount, so the other row takes the rounding.
+        amounts["Used by pods"] = round(bill.total, places) - round(bill.idle, places)
     columns = [
         Column("Where the money goes", "name", longest=30),
         Column(f"{report.currency} a month", "figure"),

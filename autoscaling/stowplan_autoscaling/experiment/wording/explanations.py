@@ -5,10 +5,12 @@ from __future__ import annotations
 from collections.abc import Collection
 from typing import Final
 
-from stowplan_autoscaling.answers.blocks import Listing
+from stowplan_autoscaling.answers.blocks import Listing, Paragraph
 from stowplan_autoscaling.experiment.comparison import CandidateReport, ComparisonReport, Finding
 
 _LIMITS: Final = frozenset({"min", "max", "at-max"})
+_NOTABLE: Final = 1.1
+"""From this factor, a difference in the replicas or in a request needs a reason."""
 
 
 def cluster_explanations(report: ComparisonReport) -> Listing:
@@ -30,6 +32,23 @@ def change_explanations(candidate: CandidateReport, changed: Collection[str]) ->
         Listing("What would hold the replicas at times", limits, most=1, least=0, is_optional=True),
         Listing("What else would hold the replicas", others, is_folded=True),
     ]
+
+
+def replicas_for_requests(candidate: CandidateReport) -> Paragraph:
+    """Return why a workload with a lower CPU request gets more replicas. The paragraph is empty if none does."""
+    on_utilization = {
+        found.objects[0]
+        for found in candidate.explanations
+        if found.evidence.get("metric") == "cpu" and found.evidence.get("metric_unit") == "%"
+    }
+    for effect in candidate.workloads:
+        before, after = effect.before, effect.after
+        has_more_replicas = after.replicas > _NOTABLE * before.replicas > 0
+        if effect.workload in on_utilization and has_more_replicas:
+            if before.cpu / before.replicas > _NOTABLE * after.cpu / after.replicas:
+                text = "An HPA's CPU target is a share of the request, so a lower request adds replicas."
+                return Paragraph(text, "note")
+    return Paragraph("")
 
 
 def _sentences(found: Finding) -> str:

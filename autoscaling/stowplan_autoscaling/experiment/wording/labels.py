@@ -5,15 +5,24 @@ from __future__ import annotations
 import re
 from collections.abc import Collection, Mapping
 from dataclasses import replace
+from typing import Any, Final
+
+from msgspec import Struct, structs
 
 from stowplan_autoscaling.answers.blocks import Answer, Block, FindingCard, FindingList, Listing, Paragraph
 from stowplan_autoscaling.answers.clauses import capitalized
-from stowplan_autoscaling.experiment.comparison import ComparisonReport
+from stowplan_autoscaling.experiment.comparison import CandidateReport, ComparisonReport
 from stowplan_autoscaling.spec.option_terms import WRITTEN_NAME
+
+_NAMING_CANDIDATES: Final = frozenset({"candidate", "candidates", "recommended"})
+"""The fields in which the records of a comparison name a candidate."""
 
 
 def labels_of(report: ComparisonReport) -> dict[str, str]:
     """Return the value of each alternative by its name, or nothing unless they differ in a single key."""
+    if report.review is None or report.has_own_goals:
+        # The headline is then the stored summary, which has the names.
+        return {}
     labels = {}
     for candidate in report.candidates:
         if not candidate.is_baseline:
@@ -25,31 +34,23 @@ def labels_of(report: ComparisonReport) -> dict[str, str]:
     return labels if is_distinct and report.name == WRITTEN_NAME else {}
 
 
-def with_labels(answer: Answer, labels: Mapping[str, str]) -> Answer:
-    """Return the answer with the labels in its headline, its tables of candidates, and before a line's colon."""
-    if not labels:
-        return answer
+def with_labels(report: ComparisonReport, labels: Mapping[str, str]) -> ComparisonReport:
+    """Return a report whose alternatives have their labels as names. It is for showing, and is never stored."""
 
-    def labelled(text: str) -> str:
-        return re.sub(r"[\w./-]*\w", lambda word: labels.get(word[0], word[0]), text)
+    def relabelled(value: Any, field: str = "") -> Any:
+        if isinstance(value, CandidateReport):
+            return structs.replace(value, name=labels.get(value.name, value.name))
+        if isinstance(value, Struct):
+            fields = {name: relabelled(getattr(value, name), name) for name in value.__struct_fields__}
+            return structs.replace(value, **fields)
+        if type(value) is tuple:
+            return tuple(relabelled(item, field) for item in value)
+        if field == "diffs":
+            return {labels.get(name, name): diff for name, diff in value.items()}
+        return labels.get(value, value) if field in _NAMING_CANDIDATES else value
 
-    def line(text: str) -> str:
-        # Further on, the same word may be the name of a node pool.
-        names, colon, rest = text.partition(": ")
-        return labelled(names) + colon + rest if re.split("[ ,]", names)[0] in labels else text
-
-    def renamed(block: Block) -> Block:
-        if isinstance(block, Paragraph):
-            return replace(block, text=labelled(block.text) if block.role == "headline" else line(block.text))
-        if isinstance(block, Listing):
-            return replace(block, items=list(map(line, block.items)))
-        if isinstance(block, FindingList):
-            return replace(block, findings=[replace(card, title=line(card.title)) for card in block.findings])
-        if not labels.keys() <= {row[0].text for row in block.rows}:
-            return block
-        return replace(block, rows=[[name._replace(text=labelled(name.text)), *rest] for name, *rest in block.rows])
-
-    return replace(answer, blocks=list(map(renamed, answer.blocks)))
+    shown: ComparisonReport = relabelled(report) if labels else report
+    return shown
 
 
 def group_names_in(text: str, groups: Collection[str]) -> str:
