@@ -244,6 +244,8 @@ def test_a_pool_that_the_change_edits_stays_broken(tmp_path):
         ("node.cilium.io/agent-not-ready", "quay.io/cilium/cilium:v1.18", [{"operator": "Exists"}], True),
         ("ebs.csi.aws.com/agent-not-ready", "eks/aws-ebs-csi-driver:v1", [{"operator": "Exists"}], True),
         ("ebs.csi.aws.com/agent-not-ready", "eks/aws-ebs-csi-driver:v1", [], False),
+        ("node.cilium.io/agent-not-ready", "quay.io/cilium/tetragon:v1.5", [{"operator": "Exists"}], False),
+        ("disk.csi.azure.com/agent-not-ready", "csi/azuredisk-csi:v1", [{"operator": "Exists"}], True),
         ("example.com/warming", "warmer:1", [{"operator": "Exists"}], False),
     ],
 )
@@ -255,6 +257,48 @@ def test_a_new_startup_taint_needs_an_agent_that_removes_it(tmp_path, key, image
     edits = {"spec template spec startupTaints": [{"key": key, "effect": "NoExecute"}]}
     gaps = blocking(loaded(tmp_path, cluster, manifest_of(cluster, "NodePool", "default", edits)))
     assert (f"startup taint {key}" not in gaps) == is_removed
+
+
+@pytest.mark.parametrize("is_lost_elsewhere", [True, False])
+@pytest.mark.parametrize(
+    ("selector", "taints", "is_removed"),
+    [
+        ({"kubernetes.io/os": "linux"}, [], True),
+        ({"kubernetes.azure.com/cluster": "shop"}, [], True),
+        ({"karpenter.sh/nodepool": "default"}, [], False),
+        ({}, [{"key": "dedicated", "effect": "NoSchedule"}], False),
+    ],
+)
+def test_an_agent_removes_a_startup_taint_only_where_it_runs(tmp_path, selector, taints, is_removed, is_lost_elsewhere):
+    startup = [{"key": "efs.csi.aws.com/agent-not-ready", "effect": "NoExecute"}]
+    cluster = with_pool()
+    cluster.daemons("agent")
+    spec = cluster.of("DaemonSet")[0]["spec"]["template"]["spec"]
+    spec["containers"][0]["image"] = "amazon/aws-efs-csi-driver:v2"
+    spec.update(nodeSelector=selector, tolerations=startup)
+    for node in cluster.of("Node"):
+        node["metadata"]["labels"]["kubernetes.azure.com/cluster"] = "shop"
+    if is_lost_elsewhere:
+        cluster.of("NodePool")[0]["spec"]["template"]["spec"]["startupTaints"] = startup
+    edits = {"spec template spec startupTaints": startup, "spec template spec taints": taints}
+    second = manifest_of(cluster, "NodePool", "default", {"metadata name": "second", **edits})
+    assert ("startup taint" not in blocking(loaded(tmp_path, cluster, second))) == is_removed
+
+
+@pytest.mark.parametrize(
+    ("key", "effect", "is_removed"),
+    [
+        ("karpenter.sh/unregistered", "NoExecute", True),
+        ("karpenter.sh/unregistered", "NoSchedule", False),
+        ("node.kubernetes.io/network-unavailable", "NoSchedule", True),
+        ("node.kubernetes.io/network-unavailable", "NoExecute", False),
+    ],
+)
+def test_the_control_plane_removes_a_startup_taint_only_with_its_own_effect(tmp_path, key, effect, is_removed):
+    cluster = with_pool()
+    edits = {"spec template spec startupTaints": [{"key": key, "effect": effect}]}
+    gaps = blocking(loaded(tmp_path, cluster, manifest_of(cluster, "NodePool", "default", edits)))
+    assert ("startup taint" not in gaps) == is_removed
 
 
 def test_a_startup_taint_that_another_pool_loses_is_removed(tmp_path):

@@ -3,10 +3,13 @@
 from __future__ import annotations
 
 import re
-from collections.abc import Iterator, Sequence
+from collections.abc import Iterable, Iterator, Sequence
+from dataclasses import replace
 from typing import TYPE_CHECKING, Final
 
-from stowplan_autoscaling.loading.checks.pool_use import pod_of
+from stowplan_autoscaling.ecosystem.clouds import group_labels
+from stowplan_autoscaling.loading.checks.pool_use import pod_of, problem_of
+from stowplan_autoscaling.loading.marks import CLOUD_DOMAINS, is_in_domains
 from stowplan_autoscaling.loading.owners import at, entries, image_names, template_of
 from stowplan_autoscaling.spec.gaps import new_gap
 from stowplan_scheduler.tolerations import is_tolerated
@@ -16,21 +19,22 @@ if TYPE_CHECKING:
     from stowplan_autoscaling.loading.manifests import Manifest
     from stowplan_autoscaling.spec.recording import Gap
     from stowplan_autoscaling.supply.pools import Pool
-    from stowplan_scheduler.objects import Taint
+    from stowplan_scheduler.objects import Pod, Taint
 
 _OF_KUBERNETES: Final = re.compile(
-    r"node\.kubernetes\.io/(not-ready|network-unavailable)|node\.cloudprovider\.kubernetes\.io/uninitialized"
-    r"|karpenter\.sh/unregistered"
+    r"node\.kubernetes\.io/(not-ready:\w+|network-unavailable:NoSchedule)"
+    r"|node\.cloudprovider\.kubernetes\.io/uninitialized:\w+|karpenter\.sh/unregistered:NoExecute"
 )
-"""The control plane removes these taints."""
+"""The control plane removes these taints, each written as key:effect."""
 _AGENTS: Final = {
     "node.cilium.io/agent-not-ready": "cilium",
     "ebs.csi.aws.com/agent-not-ready": "aws-ebs-csi-driver",
     "efs.csi.aws.com/agent-not-ready": "aws-efs-csi-driver",
     "fsx.csi.aws.com/agent-not-ready": "aws-fsx-csi-driver",
     "s3.csi.aws.com/agent-not-ready": "aws-mountpoint-s3-csi-driver",
+    "disk.csi.azure.com/agent-not-ready": "azuredisk-csi",
 }
-"""Each of these taints goes when a DaemonSet with this text in its image is ready on the node."""
+"""Each of these taints goes when a DaemonSet with this text in its image's base name is ready on the node."""
 
 
 def startup_taint_gaps(before: LoadedSimulation, after: LoadedSimulation) -> Iterator[Gap]:
@@ -49,9 +53,12 @@ def startup_taint_gaps(before: LoadedSimulation, after: LoadedSimulation) -> Ite
     daemons = after.of("DaemonSet")
     for pool in after.pools:
         for taint in pool.startup_taints:
-            if (pool.name, taint.key) in earlier or taint.key in removed or taint.effect == "PreferNoSchedule":
+            if (pool.name, taint.key) in earlier or taint.effect == "PreferNoSchedule":
                 continue
-            if not (_OF_KUBERNETES.fullmatch(taint.key) or _has_agent(taint, pool, daemons)):
+            agents = list(_agents_for(taint, pool, daemons))
+            labelled = replace(pool, open_labels={**_cloud_labels(nodes.values()), **pool.open_labels})
+            is_removed = any(_starts_on(labelled, pod, taint) for pod in agents) if agents else taint.key in removed
+            if not (is_removed or _OF_KUBERNETES.fullmatch(f"{taint.key}:{taint.effect}")):
                 reason = f"nothing in this cluster is known to remove the startup taint {taint.key} of pool {pool.name}"
                 yield new_gap("startup-taint", reason)
 
@@ -60,14 +67,23 @@ def _has_taint(node: Manifest, key: str) -> bool:
     return any(taint.get("key") == key for taint in entries(at(node.value, "spec"), "taints"))
 
 
-def _has_agent(taint: Taint, pool: Pool, daemons: Sequence[Manifest]) -> bool:
-    """Return whether the agent that removes a taint runs here, and may start on a node that has the taint."""
+def _cloud_labels(nodes: Iterable[Manifest]) -> dict[str, str]:
+    """Return the labels that the cloud has given to all nodes, and that those of a new pool are taken to get too."""
+    shared = set.intersection(*(set(at(node.value, "metadata", "labels").items()) for node in nodes))
+    return {key: value for key, value in shared if is_in_domains(key, CLOUD_DOMAINS) and key not in group_labels()}
+
+
+def _agents_for(taint: Taint, pool: Pool, daemons: Sequence[Manifest]) -> Iterator[Pod]:
+    """Yield a pod of each DaemonSet that is known to remove a taint."""
     # Cilium's settings may give its taint another key.
     agent = "cilium" if taint in pool.agent_taints.values() else _AGENTS.get(taint.key)
     if agent is None:
-        return False
+        return
     for template in map(template_of, daemons):
-        is_agent = any(agent in image for image in image_names(template))
-        if is_agent and is_tolerated(taint, pod_of({}, at(template, "spec")).spec.tolerations):
-            return True
-    return False
+        if any(agent in image.rpartition("/")[2] for image in image_names(template)):
+            yield pod_of({}, at(template, "spec"))
+
+
+def _starts_on(pool: Pool, agent: Pod, taint: Taint) -> bool:
+    """Return whether an agent may start on a node of a pool while that has a startup taint."""
+    return is_tolerated(taint, agent.spec.tolerations) and not problem_of(agent, pool)
