@@ -20,7 +20,7 @@ from stowplan_autoscaling.inputs.shapes import Shape
 from stowplan_autoscaling.loading.checks.api_rules import immutable_field
 from stowplan_autoscaling.loading.fields import RULES, Use
 from stowplan_autoscaling.loading.kept_fields import SCHEDULER
-from stowplan_autoscaling.loading.kinds import kind_of
+from stowplan_autoscaling.loading.kinds import KINDS, kind_of
 from stowplan_autoscaling.loading.manifests import Manifest
 from stowplan_autoscaling.loading.owners import dig
 from stowplan_autoscaling.results.review import Bearing, ObjectChange
@@ -126,6 +126,9 @@ class Diff:
             fields = _hidden_fields(whole, pair)
         elif row is not None and is_simulated_kind:
             return list(records_of(whole, row, self._around))
+        elif now is None and _defines_simulated_kind(value):
+            remedy = "keep the definition, since all objects of its kind are deleted with it"
+            return [_with_bearing(replace(whole, remedy=remedy), "unknown")]
         elif self._packages.is_inert(value):
             whole = _with_bearing(whole, "none")
             fields = _hidden_fields(whole, pair)[:_MOST_INERT_FIELDS]
@@ -166,6 +169,12 @@ def _size_fields(whole: ChangeRecord, value: Object) -> list[ChangeRecord]:
         return []
     leaves = stated_sizes(changed_leaves(None, unfolded(value)))
     return [_with_bearing(replace(whole, leaf=leaf, printable=_NOTHING_KEPT), "capacity") for leaf in leaves]
+
+
+def _defines_simulated_kind(value: Object) -> bool:
+    if value["kind"] != "CustomResourceDefinition":
+        return False
+    return any(row.resource == Identity.of(value).name for row in KINDS if row.key in RULES)
 
 
 def _is_setting(value: Object) -> bool:

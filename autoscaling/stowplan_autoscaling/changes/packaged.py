@@ -90,7 +90,9 @@ _RENDERERS: Final = {
     _APPLICATION_SET: "argocd appset generate",
     _OVERLAY: "kustomize build",
 }
-_GOVERNS_OTHERS: Final = re.compile(r"kyverno|gatekeeper|admissionregistration|karpenter|cluster\.x-k8s|machine|kueue")
+_GOVERNS_OTHERS: Final = re.compile(
+    r"kyverno|gatekeeper|admissionregistration|apiregistration|karpenter|cluster\.x-k8s|machine|kueue"
+)
 """The objects of these API groups change other workloads' pods, or nodes."""
 _STARTS_OR_STOPS: Final = re.compile(r"sleep|hibernat|chaos|operators\.coreos\.com", re.IGNORECASE)
 """These groups and kinds stop or install workloads that they neither own nor have to name."""
@@ -144,6 +146,8 @@ class Packages:
         if leaf.keys[0] in {"apiVersion", "metadata", "sops"}:
             use = use_of({leaf.keys[0]: Use.NO_BEARING}, leaf.path)
             return "none" if use is Use.NO_BEARING and not leaf.path.endswith("hibernation") else "unknown"
+        if identity.kind == "APIService":
+            return "none" if leaf.path == "spec.caBundle" else "unknown"
         if identity.kind in {"ConfigMap", "Secret", "SealedSecret"}:
             if identity.name in self._values:
                 return bearing_of_value(leaf, 2, is_controller=self._values[identity.name])

@@ -19,6 +19,7 @@ from stowplan_autoscaling.results.review import Bearing
 
 from .bearing import Surroundings, bearing_of_edit, bearing_of_object, bearing_of_use, outgrows_limit
 from .marks import mark_record
+from .risky_values import remedy_for_value
 
 _WHOLE: Final = Leaf((), "", None, None)
 _STOPPED: Final = Leaf(("spec",), "stopping this controller", old=False, new=True)
@@ -111,7 +112,8 @@ def records_of(whole: ChangeRecord, row: ObjectKind, around: Surroundings) -> It
     if was is None or now is None:
         for record in fields:
             use = use_of(RULES[row.key], record.leaf.path)
-            yield mark_record(record, use, around) or replace(record, use=use, bearing=bearing_of_use(use, record.leaf))
+            special = mark_record(record, use, around) or _risky_record(record, use)
+            yield special or replace(record, use=use, bearing=bearing_of_use(use, record.leaf))
         return
     if was.api_version != now.api_version:
         version = Leaf(("apiVersion",), "apiVersion", was.api_version, now.api_version)
@@ -121,8 +123,8 @@ def records_of(whole: ChangeRecord, row: ObjectKind, around: Surroundings) -> It
         yield from flags
     for record in fields:
         leaf, use = record.leaf, use_of(RULES[row.key], record.leaf.path)
-        if (mark := mark_record(record, use, around)) is not None:
-            yield mark
+        if (special := mark_record(record, use, around) or _risky_record(record, use)) is not None:
+            yield special
             continue
         if _PORT.search(leaf.path) and _binds_host_port(now, leaf):
             use = Use.PLACEMENT
@@ -138,6 +140,12 @@ def records_of(whole: ChangeRecord, row: ObjectKind, around: Surroundings) -> It
             yield replace(record, use=applied, bearing="unknown")
         else:
             yield replace(record, use=applied, bearing=bearing_of_edit(was, now, leaf, use, around))
+
+
+def _risky_record(record: ChangeRecord, use: Use) -> ChangeRecord | None:
+    """Return the record of a harmless field whose new value acts on pods, and None for any other."""
+    remedy = remedy_for_value(record.was, record.now, record.leaf) if use is Use.NO_BEARING else ""
+    return replace(record, use=Use.UNKNOWN, bearing="unknown", remedy=remedy) if remedy else None
 
 
 def _binds_host_port(workload: Manifest, port: Leaf) -> bool:

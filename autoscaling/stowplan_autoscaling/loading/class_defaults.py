@@ -11,6 +11,7 @@ from stowplan_autoscaling.inputs.shapes import WITHHELD, checksum
 from .owners import at
 
 _DEFAULTS: Final = {kind.name: kind.defaults for kind, _ in node_classes()}
+_COMPLETED_ONLY: Final = {kind.name: kind.completed_only for kind, _ in node_classes()}
 
 
 def with_completed_fields(value: Object) -> Object:
@@ -30,6 +31,8 @@ def without_defaults(value: Object | None) -> Object | None:
         return value
     spec, checksums = dict(at(with_completed_fields(value), "spec")), dict(at(value, WITHHELD))
     for name, default in defaults.items():
+        if name in _COMPLETED_ONLY[value["kind"]]:
+            continue
         if spec.get(name) == default:
             del spec[name]
         if checksums.get(f"spec.{name}") == checksum([default]):

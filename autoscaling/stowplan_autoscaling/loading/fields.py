@@ -72,7 +72,7 @@ _CONTAINER: Final = {
     **_under("livenessProbe", _PROBE),
     **_rules(
         rollout="name image",
-        placement="ports.hostPort ports.hostIP restartPolicy restartPolicyRules",
+        placement="ports.hostPort ports.hostIP restartPolicy restartPolicyRules volumeMounts.bindMountOptions",
         no_bearing="args command env envFrom imagePullPolicy lifecycle ports resizePolicy securityContext stdin "
         "stdinOnce terminationMessagePath terminationMessagePolicy tty volumeDevices volumeMounts workingDir",
     ),
@@ -137,12 +137,12 @@ _CRON_JOB: Final = _under("jobTemplate", {**_METADATA, **_under("spec", _JOB)}) 
 _HPA: Final = _rules(replicas="behavior maxReplicas metrics minReplicas scaleTargetRef targetCPUUtilizationPercentage")
 _KEDA: Final = _rules(
     replicas="maxReplicaCount minReplicaCount pollingInterval triggers",
-    as_recorded="triggers.metadata.query",
-    no_bearing="triggers.authenticationRef envSourceContainerName scaleTargetRef.envSourceContainerName",
+    as_recorded="triggers.metadata.query envSourceContainerName scaleTargetRef.envSourceContainerName",
+    no_bearing="triggers.authenticationRef",
 ) | _under(
     "triggers.metadata",
     # These say how a scaler connects to its source, and not what it reads there.
-    _rules(no_bearing="authModes enableTLS identityOwner sasl serverAddress timeout tls unsafeSsl"),
+    _rules(no_bearing="authModes enableTLS identityOwner sasl timeout tls unsafeSsl"),
 )
 _SCALED_OBJECT: Final = _KEDA | _rules(
     replicas="advanced cooldownPeriod fallback idleReplicaCount initialCooldownPeriod scaleTargetRef"
@@ -244,8 +244,7 @@ RULES: Final[Mapping[tuple[str, str], Rules]] = {
 
 _NO_BEARING: Final = {
     "": "ConfigMap Endpoints Event Secret ServiceAccount",
-    "admissionregistration.k8s.io": "ValidatingAdmissionPolicy ValidatingAdmissionPolicyBinding "
-    "ValidatingWebhookConfiguration",
+    "admissionregistration.k8s.io": "ValidatingWebhookConfiguration",
     "apiextensions.k8s.io": "CustomResourceDefinition",
     "apiregistration.k8s.io": "APIService",
     "argoproj.io": "AnalysisTemplate AppProject ClusterAnalysisTemplate",
@@ -302,11 +301,15 @@ CONTROLLERS: Final = re.compile(r"karpenter|cluster-autoscaler|descheduler|kube-
 SCALERS: Final = re.compile(r"kedacore/keda|metrics-server|prometheus-adapter")
 """Pods are not autoscaled without these images."""
 ARGUMENTS: Final = re.compile(r"\.containers\.(args|command|env)\b")
-_CONTROLLER_SETTINGS: Final = re.compile(r"karpenter|cluster-autoscaler|descheduler|kube-scheduler|sidecar-injector")
+_CONTROLLER_SETTINGS: Final = re.compile(
+    r"karpenter|cluster-autoscaler|descheduler|kube-scheduler|sidecar-injector"
+    r"|prometheus-adapter$|dns-autoscaler$|^linkerd-config$"
+)
 
 _READ_ANNOTATION: Final = re.compile(
     r"karpenter\.sh/do-not-disrupt|cluster-autoscaler\.kubernetes\.io/.*|controller\.kubernetes\.io/pod-deletion-cost"
-    r"|autoscaling\.keda\.sh/.*|storageclass\.kubernetes\.io/is-default-class|stowplan\.io/.*"
+    r"|autoscaling\.keda\.sh/.*|storageclass\.(beta\.)?kubernetes\.io/is-default-class|stowplan\.io/.*"
+    r"|karpenter\.sh/disruption-cost|volume\.beta\.kubernetes\.io/storage-class"
 )
 _DESCRIBES_QUEUE: Final = re.compile(r"stowplan\.io/(max-wait|metric-kind|queue-arrivals|queue-backlog)")
 _WRITTEN_BY_CONTROLLERS: Final = re.compile(
@@ -314,13 +317,18 @@ _WRITTEN_BY_CONTROLLERS: Final = re.compile(
     r"|autoscaling\.alpha\.kubernetes\.io/(conditions|current-metrics)"
 )
 INJECTS: Final = re.compile("|".join(["[Ii]nject", *(f"^{re.escape(key)}$" for key in sorted(SWITCH_KEYS))]))
-_STEERS: Final = re.compile(r"scal(e|er|ing)\b|replicas|cpu|memory|node-selector|tolerations|^kueue\.", re.IGNORECASE)
+_STEERS: Final = re.compile(
+    r"scal(e|er|ing)\b|replicas|cpu|memory|node-selector|tolerations|^(kueue|descheduler)\.", re.IGNORECASE
+)
 """These match the keys with which webhooks and other controllers are told to add containers, resize or scale."""
 
 
 def has_no_bearing(kind: str, api_version: str, name: str) -> bool:
     """Return whether an object of a kind that is not simulated cannot affect capacity."""
     if kind == "ConfigMap" and _CONTROLLER_SETTINGS.search(name):
+        return False
+    if kind == "APIService" and name.endswith(".metrics.k8s.io"):
+        # It decides which server gives the autoscalers their metrics.
         return False
     group = api_version.rpartition("/")[0]
     kinds = _NO_BEARING.get(group, "").split()

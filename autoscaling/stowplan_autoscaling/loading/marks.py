@@ -46,7 +46,8 @@ def is_harmless(key: str) -> bool:
     words, name = _words(key), _words(key.rpartition("/")[2])
     if key in SWITCH_KEYS or (_CAPACITY.search(name) and "readiness gate" not in name):
         return False
-    return _HARMLESS.search(words) is not None
+    # A domain such as sidecar.logging-extensions.banzaicloud.io says what its sidecar is for, and not what a key sets.
+    return _HARMLESS.search(name if key.startswith("sidecar.") else words) is not None
 
 
 def is_in_domains(key: str, domains: Iterable[str]) -> bool:

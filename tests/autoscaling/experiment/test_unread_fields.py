@@ -2,6 +2,7 @@
 
 import pytest
 
+from stowplan_autoscaling.ecosystem.clouds.azure import AKS_NODE_CLASS
 from stowplan_autoscaling.experiment.coverage import changes_of
 from support.drill_clusters import Cluster
 from support.eks_dump import stored
@@ -63,6 +64,18 @@ def test_a_change_of_a_node_class_replaces_its_nodes_if_the_provider_would(tmp_p
     assert blocking(plan) == ""
 
 
+@pytest.mark.parametrize("is_new", [True, False])
+@pytest.mark.parametrize(("part", "value"), [("gpu", {"mode": "Driver"}), ("kubelet", {"cpuCFSQuota": True})])
+def test_a_default_of_an_aks_class_is_filled_in_only_if_its_mapping_is_given(tmp_path, part, value, is_new):
+    cluster = with_karpenter("AKSNodeClass")
+    (node_class,) = cluster.of("AKSNodeClass")
+    if not is_new:
+        node_class["spec"] = node_class["spec"] | {part: AKS_NODE_CLASS.defaults[part]}
+    edited = manifest_of(cluster, "AKSNodeClass", "default", {f"spec {part}": value})
+    gaps = blocking(loaded(tmp_path, cluster, edited))
+    assert f"spec.{part}" in gaps if is_new else gaps == ""
+
+
 @pytest.mark.parametrize(
     ("edits", "unread"),
     [
@@ -98,13 +111,19 @@ def test_a_pool_may_move_to_a_class_that_has_nodes_already(tmp_path):
         ("kafka", "unsafeSsl", True),
         ("kafka", "excludePersistentLag", False),
         ("kafka", "scaleOnInFlight", False),
+        ("prometheus", "serverAddress", False),
+        ("prometheus", "timeout", True),
         ("aws-sqs-queue", "scaleOnInFlight", True),
         ("aws-sqs-queue", "scaleOnDelayed", False),
     ],
 )
 def test_a_key_of_a_trigger_is_simulated_only_if_its_scaler_reads_it(tmp_path, scaler, key, is_simulated):
     cluster = Cluster().deployment("web", 2)
-    needed = {"consumerGroup": "web"} if scaler == "kafka" else {"queueURL": "https://sqs.example/1/jobs"}
+    needed = {
+        "kafka": {"consumerGroup": "web"},
+        "prometheus": {"serverAddress": "http://prometheus", "query": "sessions", "threshold": "5"},
+        "aws-sqs-queue": {"queueURL": "https://sqs.example/1/jobs"},
+    }[scaler]
     spec = {"scaleTargetRef": {"name": "web"}, "triggers": [{"type": scaler, "metadata": needed}]}
     cluster.add(stored("ScaledObject", "web", spec) | {"apiVersion": "keda.sh/v1alpha1"})
     edited = manifest_of(cluster, "ScaledObject", "web", {f"spec triggers 0 metadata {key}": "true"})

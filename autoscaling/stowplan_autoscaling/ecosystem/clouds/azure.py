@@ -30,6 +30,7 @@ AKS_NODE_CLASS: Final = NodeClassKind(
         },
     },
     updated_in_place=("tags",),
+    completed_only=("gpu", "kubelet"),
 )
 
 _SPOT: Final = ("kubernetes.azure.com/scalesetpriority", "spot")

@@ -75,6 +75,8 @@ class NodeClassKind(NamedTuple):
     """The API server fills in these fields of spec. It also completes a mapping that is given in part."""
     updated_in_place: tuple[str, ...] = ()
     """The provider's drift code ignores these fields of spec, so a change of one replaces no node."""
+    completed_only: tuple[str, ...] = ()
+    """The server completes these mappings of `defaults`, but does not add them. Adding one changes the class's hash."""
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
