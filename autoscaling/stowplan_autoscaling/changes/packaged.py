@@ -146,8 +146,6 @@ class Packages:
         if leaf.keys[0] in {"apiVersion", "metadata", "sops"}:
             use = use_of({leaf.keys[0]: Use.NO_BEARING}, leaf.path)
             return "none" if use is Use.NO_BEARING and not leaf.path.endswith("hibernation") else "unknown"
-        if identity.kind == "APIService":
-            return "none" if leaf.path == "spec.caBundle" else "unknown"
         if identity.kind in {"ConfigMap", "Secret", "SealedSecret"}:
             if identity.name in self._values:
                 return bearing_of_value(leaf, 2, is_controller=self._values[identity.name])
