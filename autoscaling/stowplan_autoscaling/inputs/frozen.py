@@ -94,7 +94,8 @@ class Frozen(msgspec.Struct, frozen=True, kw_only=True, rename="camel"):
                 first, *others = found[:_NAMED]
                 names = [first.object + f" ({first.detail})" * bool(first.detail), *(each.object for each in others)]
                 more = len(found) - len(names)
-                causes.append(f"{heading}, {', '.join(names)}" + f" and {more:,} more" * bool(more))
+                place = field_advice(" in spec.workloads.tasks") if reason == RUN_TIME else ""
+                causes.append(f"{heading}{place}, {', '.join(names)}" + f" and {more:,} more" * bool(more))
         if not self.is_notable:
             return f"frozen: {'; '.join(causes)}"
         return (

@@ -179,7 +179,7 @@ def test_what_a_run_cannot_carry_on_is_a_warning(tmp_path: Path) -> None:
     assert "Karpenter" not in warnings_of(tmp_path, broken)
     broken["metadata"]["labels"]["karpenter.sh/nodepool"] = "default"
     assert "they use up Karpenter's disruption budgets" in warnings_of(tmp_path, broken)
-    assert "without a run time in spec.workloads.tasks, Job shop/job" in warnings_of(tmp_path, *dumped(job("1")))
+    assert "without a known run time in spec.workloads.tasks, Job shop/job" in warnings_of(tmp_path, *dumped(job("1")))
 
 
 def test_dumped_autoscalers_are_read_unless_they_are_kedas_or_scale_what_is_not_simulated(tmp_path: Path) -> None:

@@ -14,7 +14,8 @@ pytestmark = [pytest.mark.slow, pytest.mark.shares_runs]
 
 DOCS = Path(__file__).parents[3] / "docs"
 PAGES = (DOCS / "reference/set.md").read_text() + (DOCS / "growth.md").read_text()
-SMALLER, GROWTH = re.findall(r"^stowplan (.*)", PAGES, re.MULTILINE)
+RECIPES = "".join(re.findall(r"```sh\n(.*?)```", PAGES, re.DOTALL))
+SMALLER, GROWTH = re.findall(r"^stowplan (.*)", RECIPES, re.MULTILINE)
 
 
 @pytest.fixture

@@ -145,8 +145,8 @@ def test_values_combine_into_named_alternatives():
 @pytest.mark.parametrize(
     ("options", "warning"),
     [
-        ({"namespace": "shop"}, "-n shop has no effect"),
-        ({"namespace": "shop", "sets": ["deploy/stage/api:cpu=2"]}, "-n shop has no effect"),
+        ({"namespace": "shop"}, "--namespace shop has no effect"),
+        ({"namespace": "shop", "sets": ["deploy/stage/api:cpu=2"]}, "--namespace shop has no effect"),
         ({"namespace": "shop", "sets": ["deploy/api:cpu=2"]}, None),
         ({"sets": ["hpa/web:max=9"]}, "changes nothing"),
         ({"sets": ["deploy/web:replicas=9"]}, "hpa/shop/web overrides"),
@@ -176,7 +176,7 @@ def test_a_set_edits_the_result_of_files_and_patches(file):
         ({"apiVersion": "apps/v1", "kind": "Deployment"}, "p.yaml", "metadata.name: must be set"),
         (patch_of() | {"kind": "Deploymnet"}, "p.yaml", "deploy/shop/web"),
         ({"kind": "Component", "images": []}, "kustomization.yaml", "kustomize build"),
-        ({"patches": [{"patch": "[]", "target": {"kind": "Deployment"}}]}, "kustomization.yaml", "or pass -n"),
+        ({"patches": [{"patch": "[]", "target": {"kind": "Deployment"}}]}, "kustomization.yaml", "or pass --namespace"),
         ({"kind": "Component", "patches": []}, "kustomization.yaml", "holds no patch"),
     ],
 )

@@ -59,7 +59,7 @@ def test_the_history_is_not_read_for_a_deployment():
         ("ephemeralrunner/ci/linx:cpu=1", "the history has the one-off pods ephemeralrunner/ci/linux"),
         (
             "autoscalingrunnerset/ci/linux:minRunners=5",
-            "not simulated. To ask about warm spare capacity, plan placeholder",
+            "not simulated. To ask about warm spare capacity, plan a manifest",
         ),
         ("deploy/shop/web:expander=least-waste", "use --set autoscaler/default:expander=VALUE"),
         ("deploy/shop/web:maxReplicas=5", "use --set hpa/NAMESPACE/NAME:max=VALUE"),

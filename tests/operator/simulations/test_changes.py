@@ -138,7 +138,7 @@ def test_a_change_of_an_inline_cluster_is_judged(run, change, outcome, failed_on
 @pytest.mark.parametrize(
     ("change", "message"),
     [
-        ({"set": ["hpa/wbe:target=80"]}, "--set hpa/wbe:target: "),
+        ({"set": ["hpa/wbe:target=80"]}, "spec.change.set hpa/wbe:target: "),
         ({"patches": "patches: [{path: /etc/hostname}]"}, "spec.change.patches: patches[0]: names a file"),
         ({"patches": "{kind: Component, resources: [a.yaml]}"}, "spec.change.patches: resources: names a file"),
         ({"manifests": "{kind: Kustomization, resources: [a]}"}, "spec.change.manifests: a Kustomization names files"),
