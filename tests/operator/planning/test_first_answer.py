@@ -118,3 +118,21 @@ def test_the_parts_of_one_workload_s_cost_add_up_and_its_next_step_keeps_the_sel
     share, used, idle = (int(re.search(rf"{title} (\d+)", answer)[1]) for title in titles)
     assert used + idle == share
     assert "stowplan tune --quick --example --only bookshop/storefront" in answer
+
+
+def test_what_only_a_run_without_history_shows_is_a_prediction(tmp_path):
+    cluster = grouped([("work", 2, 0, 3)]).deployment("web", 1, "100m").deployment("api", 1, "100m")
+    for pod, host in zip(cluster.of("Pod")[-2:], cluster.of("Node"), strict=True):
+        pod["spec"]["nodeName"] = host["metadata"]["name"]
+    priced_clusters.plan(tmp_path, cluster)
+    titles = {found["code"]: found["title"] for found in stored(tmp_path)["candidates"][0]["findings"]}
+    assert titles["single-replica-moved"].startswith("The node autoscaler would evict the only replica")
+
+
+def test_a_node_that_is_only_too_large_is_not_called_unneeded(tmp_path):
+    pool, its_class = node_pool(name="general", disruption={"consolidationPolicy": "WhenEmpty"}), node_class()
+    for value in (pool, its_class):
+        value["metadata"] |= {"uid": value["kind"], "creationTimestamp": MORNING}
+    labels = {"karpenter.sh/nodepool": "general", "node.kubernetes.io/instance-type": "m5.xlarge"}
+    text = asked(tmp_path, [node(labels=labels), pool, its_class, *workload(READY)])
+    assert "One node could be of a cheaper type" in text

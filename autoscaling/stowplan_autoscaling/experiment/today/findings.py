@@ -12,7 +12,7 @@ from stowplan_autoscaling.results.findings import rank, sentence
 from stowplan_autoscaling.results.findings.causes.traits import Trait
 from stowplan_autoscaling.results.findings.edits import Fixes
 from stowplan_autoscaling.results.findings.symptom_code import SYMPTOM
-from stowplan_autoscaling.results.findings.wording import has_trait, reason_has
+from stowplan_autoscaling.results.findings.wording import as_predicted, has_trait, reason_has
 from stowplan_autoscaling.results.quotes import read_messages
 from stowplan_autoscaling.results.report import FindingCost
 from stowplan_autoscaling.results.survey import read_started, read_survey, read_symptoms
@@ -45,6 +45,8 @@ def findings_of_today(of_runs: Sequence[Finding], plan: Plan, runs: Mapping[int,
         started = read_started(plan.source)
         if started is not None:
             of_runs = list(_beside_started(of_runs, started.findings))
+        if plan.first.recording is None:
+            of_runs = [_as_prediction(found, symptoms) for found in of_runs]
         surveyed = [_stated(found, plan) for found in (*kept, *(started.findings if started else ()))]
         of_runs = sorted([*_beside_survey(of_runs, kept, symptoms, plan), *surveyed], key=rank)
     if symptoms:
@@ -55,6 +57,14 @@ def findings_of_today(of_runs: Sequence[Finding], plan: Plan, runs: Mapping[int,
 
 def _stated(found: report.Finding, plan: Plan) -> Finding:
     return Finding(**asdict(found), text=sentence(found), seeds=plan.seeds)
+
+
+def _as_prediction(found: Finding, symptoms: Sequence[report.Finding]) -> Finding:
+    """Return the finding of a run without history as what would happen, unless its objects show a fault today."""
+    shown = {name for symptom in symptoms for name in symptom.objects}
+    if found.code == NODE_KEPT or not shown.isdisjoint(found.objects) or as_predicted(found) == found:
+        return found
+    return restated(found, {**found.evidence, "is_predicted": 1})
 
 
 def _beside_started(of_runs: Sequence[Finding], started: Sequence[report.Finding]) -> Iterator[Finding]:

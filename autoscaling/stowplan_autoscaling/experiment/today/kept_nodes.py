@@ -24,6 +24,7 @@ from stowplan_autoscaling.results.node_map import NodeMap, read_node_map
 from stowplan_autoscaling.results.report import Finding, FindingCost, FixEdit
 
 from .idle_autoscaler import nodes_of_today
+from .merging import restated
 
 if TYPE_CHECKING:
     from stowplan_autoscaling.experiment.plan import Plan
@@ -49,8 +50,10 @@ def kept_node_findings(plan: Plan, prices: FindingCost) -> list[Finding]:
     fixes, slow = Fixes(plan.first), _pools_with_restarted_timer(plan.first, node_map) if node_map else set()
     findings = []
     for found in map(fixes.added_to, charges.findings(prices, {node.name for node in nodes})):
-        pools = {node.pool for node in nodes if any(blocker.cause == found.cause for blocker in node.blockers)}
-        findings.append(_with_timers(found, sorted(pools & slow)))
+        kept = [node for node in nodes if any(blocker.cause == found.cause for blocker in node.blockers)]
+        timed = _with_timers(found, sorted({node.pool for node in kept} & slow))
+        are_needed = all(node.state == "replaceable" for node in kept)
+        findings.append(restated(timed, {**timed.evidence, "are_needed": 1}) if are_needed else timed)
     return findings
 
 

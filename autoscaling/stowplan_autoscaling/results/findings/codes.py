@@ -67,7 +67,7 @@ CODES: Final[Mapping[str, Code]] = {
         when="The node autoscaler evicted the only replica of workloads that have no simulated requests.",
         title="the node autoscaler evicted the only replica of {objects}",
         predicted_title="the node autoscaler would evict the only replica of {objects}",
-        why=("that left no ready pod for up to {longest:duration} ({outages:outage})",),
+        why=("that leaves no ready pod for up to {longest:duration} ({outages:outage})",),
         fix=replicas.PROTECT,
         tells_need=True,
         is_collective=True,
@@ -307,6 +307,7 @@ CODES: Final[Mapping[str, Code]] = {
         when="Nodes could be removed, or replaced by cheaper ones, but for this cause. See "
         "[Find out why a node stays](../why.md#why-a-node-stays).",
         title="{nodes:node} {nodes:is|are} not needed, but {nodes:stays|stay}",
+        cheaper_title="{nodes:node} could be of a cheaper type, but {nodes:stays|stay}",
         predicted_title="up to {nodes:node} would stay without being needed",
         where="{names}",
         brief="{nodes:node}{amount: (%)} {nodes:stays|stay} because {cause}",

@@ -104,6 +104,8 @@ def rendered(found: _Found, seeds: Sequence[Finding]) -> _Found:
         message=message,
         fix=found.fix if found.edits else fields.get("advice") or usual_fix(found),
     )
+    if "is_predicted" in found.evidence:
+        found = as_predicted(found)
     return replace(found, action=action_of(found))
 
 
@@ -117,8 +119,9 @@ def _clauses(found: Finding, seeds: Sequence[Finding], fields: dict[str, Any]) -
         fields = fields | {"detail": "", "reasons": ""}
     template = _title_template(found, code, cause)
     title, causes = fill(template, fields), _why(cause, fields)
-    # The replica time is that of the run, and the real cluster's duration replaces it.
-    why = () if found.code == "replicas-not-ready" and "lasted" in fields else code.why
+    # The replica time is that of the run, so an answer about the real cluster leaves it out.
+    is_about_today = "lasted" in fields or "is_predicted" in fields
+    why = () if found.code == "replicas-not-ready" and is_about_today else code.why
     figures = list(filter(None, (*(fill(clause, fields) for clause in why), fields.get("need"))))
     reason = REASONS.get(str(found.evidence.get("reason")))
     reasons = _reason_clauses(reason, fields) if reason else []
@@ -140,6 +143,8 @@ def _title_template(found: Finding, code: Code, cause: Cause) -> str:
         return code.quorum_title
     if found.evidence.get("unit") == USAGE_UNIT and code.usage_title:
         return code.usage_title
+    if "are_needed" in found.evidence and not cause.title:
+        return code.cheaper_title
     return cause.title or code.title
 
 

@@ -98,6 +98,8 @@ class Code:
     predicted_title: str = ""
     usage_title: str = ""
     quorum_title: str = ""
+    cheaper_title: str = ""
+    """This replaces the title if the nodes are needed, and could only be of a cheaper type."""
     tells_need: bool = False
     for_need: ForNeed | None = None
     traits: Trait = Trait.NONE
