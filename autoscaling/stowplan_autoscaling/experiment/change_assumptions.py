@@ -14,6 +14,8 @@ from stowplan_autoscaling.loading.owners import at, entries, template_of
 from stowplan_autoscaling.loading.pools.group_objects import group_objects, is_fixed_group
 from stowplan_autoscaling.loading.run_times import RUN_TIME, without_run_time
 from stowplan_autoscaling.prices.hardware import traits_of_name
+from stowplan_autoscaling.results.findings.causes.traits import Trait
+from stowplan_autoscaling.results.findings.wording import reason_has
 from stowplan_autoscaling.results.notes import Note, note
 from stowplan_autoscaling.spec.errors import some_of
 from stowplan_autoscaling.spec.group_edits import GroupEdit
@@ -48,6 +50,7 @@ def change_assumptions(
         for found in (
             *(note("owner", text) for text in owner_assumptions(change)),
             *(note("sidecars", text) for text in sidecar_assumptions(change, loaded)),
+            *_no_autoscaler(loaded, runs[name]),
             *_of_groups(plan.first, loaded),
             *(note(gap.code, gap.reason) for gap in costs),
             *(note("weekdays", text) for text in days_seen(change, loaded)),
@@ -66,6 +69,14 @@ def change_assumptions(
         replace(found, is_decisive=True, candidates=tuple(names) if len(changes) > 1 else ())
         for found, names in about.items()
     ]
+
+
+def _no_autoscaler(loaded: LoadedSimulation, runs: Sequence[Measures]) -> Iterator[Note]:
+    """Yield that the nodes of a real cluster are taken as fixed, if a pod finds no room on them."""
+    reasons = (str(found.evidence.get("reason")) for run in runs for found in run.finding_details or ())
+    lacks_nodes = any(reason_has(reason, Trait.NEEDS_MORE_NODES) for reason in reasons)
+    if lacks_nodes and loaded.spec.recording is not None and not loaded.pools:
+        yield note("no-autoscaler", "no node autoscaler is known in this cluster, so Pending pods get no new node")
 
 
 def _of_groups(before: LoadedSimulation, after: LoadedSimulation) -> Iterator[Note]:

@@ -21,6 +21,8 @@ class GapCode(NamedTuple):
     part: Literal["change", "load", "fit"] = "load"
     bears_on: BearsOn = "Any"
     field_remedy: str = ""
+    brief: str = ""
+    """This stands in for a gap's reason that is too long for a headline."""
 
     @property
     def advice(self) -> str:
@@ -75,6 +77,7 @@ GAP_CODES: Final[Mapping[str, GapCode]] = {
     "setting-not-offered": GapCode(
         "The provider refuses a setting of [a node group or autoscaler](../node-groups.md#what-a-provider-refuses), "
         "so the run leaves it out",
+        remedy="choose a setting that the provider offers",
         part="change",
         bears_on="Always",
     ),
@@ -130,7 +133,10 @@ GAP_CODES: Final[Mapping[str, GapCode]] = {
         remedy="if it recreates them under their names, annotate the pods with stowplan.io/min-ready: the number that "
         "must be ready",
     ),
-    "workload-frozen": GapCode("The change or drill affects a [frozen](workloads.md#what-is-frozen) workload"),
+    "workload-frozen": GapCode(
+        "The change or drill affects a [frozen](workloads.md#what-is-frozen) workload",
+        brief="the change affects a workload whose replicas cannot be simulated",
+    ),
     "workload-deleted": GapCode(
         "A workload ran in the window and has since been deleted, so its placement rules are not known"
     ),
@@ -163,6 +169,7 @@ GAP_CODES: Final[Mapping[str, GapCode]] = {
     "usage-unknown": GapCode(
         "The change depends on CPU or memory usage that was not recorded",
         remedy="choose a window in which the workload ran",
+        brief="the change depends on usage that was not recorded",
     ),
     "load-unknown": GapCode(
         "In the traffic drill, more than 10% of the pods have no known load", remedy="drill with Prometheus history"
@@ -290,6 +297,7 @@ GAP_CODES: Final[Mapping[str, GapCode]] = {
     "node-not-simulated": GapCode(
         "The change or drill leaves pods without a node, and the provider may create one for them",
         remedy="check that the provider offers such a node, and that its limits allow it",
+        brief="the change needs nodes that the provider creates, which is not simulated",
         part="change",
         bears_on="Always",
     ),

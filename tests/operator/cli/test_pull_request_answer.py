@@ -93,6 +93,8 @@ def test_a_large_change_stays_short_and_loses_nothing():
         (simulated([changed()], status="no results"), "Not evaluated"),
         (replace(simulated([changed()]), is_complete=False), "Not evaluated"),
         (reviewed([changed()], gaps=[new_gap("kueue", "a reason")]), "Not evaluated"),
+        (reviewed([changed()], gaps=[new_gap("usage-unknown", "a reason")]), "Not evaluated: a reason"),
+        (reviewed([changed()], gaps=[new_gap("usage-unknown", "long " * 40)]), "Not evaluated: the change depends on"),
     ],
 )
 def test_only_a_decided_and_covered_change_is_called_harmless(report, verdict):

@@ -176,3 +176,15 @@ def test_turning_an_injector_on_is_more_than_a_release(key, verdict):
     new = marked(deepcopy(old), {"annotations": {key: "true"}})
     found, text = plan(dump, "--base", file_of("old.json", old), "-f", file_of("new.json", new))
     assert found == verdict, text
+
+
+@pytest.mark.parametrize(("replicas", "verdict"), [(8, "harm"), (2, "pass")])
+def test_an_answer_about_harm_names_the_sidecar_and_the_missing_autoscaler(replicas, verdict):
+    dump = cluster()
+    (pod,) = dump.running(marked(workload("Deployment", "app", 1), ISTIO_POD))
+    pod["spec"]["containers"].append(SIDECAR)
+    new = marked(workload("Deployment", "new", replicas, cpu="100m"), ISTIO_POD)
+    found, text = plan(dump, "-f", file_of("new.json", new))
+    assert found == verdict, text
+    assert "get proxy injected" in text
+    assert ("No node autoscaler is known" in text) == (verdict == "harm"), text

@@ -66,6 +66,7 @@ def test_a_patch_that_would_be_undone_names_the_owner_in_place_of_a_command(meta
     assert owner in patch, text
     assert ("kubectl" in patch) == (not owner), text
     assert "ownerReferences" not in patch
+    assert ("Next: apply the patches" in text) == (not owner), text
 
 
 CANARY = custom("flagger.app/v1beta1", "Canary", "web")

@@ -26,6 +26,7 @@ _OBJECTS: Final = 3
 _ROWS: Final = 6
 _ROW_WORDS: Final = 16
 _AUTOSCALER: Final = re.compile(r"supply\.clusterAutoscaler\.(flags\.)?")
+_LONGEST_SUBJECT: Final = 78
 _OBJECT: Final = Column("", "name", longest=40)
 
 _Row = tuple[str, str]
@@ -102,7 +103,10 @@ def _short_rows(diff: Sequence[ObjectChange]) -> list[_Row]:
     rows = list(map(_summary, groups))
     for phrases, objects in _grouped([change for change in diff if id(change) not in summed]).items():
         text = ", ".join(phrases)
-        rows += [(some_of(objects, 2), part) for part in ([text] if len(text.split()) <= _ROW_WORDS else phrases)]
+        subject = some_of(objects, 2)
+        if len(subject) > _LONGEST_SUBJECT:
+            subject = some_of(objects, 1)
+        rows += [(subject, part) for part in ([text] if len(text.split()) <= _ROW_WORDS else phrases)]
     return rows
 
 

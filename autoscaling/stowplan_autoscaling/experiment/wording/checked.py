@@ -22,6 +22,8 @@ from .verdict import FEW_SEEDS, Verdict, cost_doubt, cost_of, is_open
 
 _BY_REQUESTS: Final = "The change is priced by its requests, and not by whole nodes."
 _SETTLES: Final = "The simulated autoscaler changes today's nodes even without this change."
+_BEHIND_HARM: Final = frozenset({"sidecars", "no-autoscaler"})
+"""These notes say why pods find no room, so an answer about harm shows them too."""
 _MOST: Final = 4
 _WIDE_RANGE: Final = 0.2
 """The range of a saving over the seeds is a doubt from this share of the saving."""
@@ -59,7 +61,8 @@ def doubt_blocks(report: ComparisonReport, subjects: Sequence[Subject]) -> list[
         backtest = parts.backtest_sentence(replace(report.backtest, workloads=()))
     doubts = _lines(subjects, _doubts)
     if all_do_harm(subjects):
-        shown = [*warnings, "" if report.scope.is_whole_cluster else scope]
+        behind_harm = [note.sentences for note in notes if note.code in _BEHIND_HARM]
+        shown = [*behind_harm, *warnings, "" if report.scope.is_whole_cluster else scope]
     else:
         shown = [*doubts, "" if parts.is_close(report.backtest) else backtest, *warnings, *premises[:_MOST], scope]
         if premises[_MOST:]:

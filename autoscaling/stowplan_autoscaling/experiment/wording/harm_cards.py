@@ -51,7 +51,7 @@ def harm_cards(
         card = _with_why(
             finding_card(as_predicted(found), command_of(found)),
             [],
-            [sentence(check.title or check.message, *check.why) for check in unrelated[:1]],
+            [_beside(found, check) for check in unrelated[:1]],
         )
         if "preemptedPriority" in found.evidence and not has_told_placeholder:
             card, has_told_placeholder = _with_placeholder_hint(card), True
@@ -102,6 +102,11 @@ def _by_fix(causes: Sequence[Finding]) -> list[list[Finding]]:
 def _has_fix(found: Finding, fix: str) -> bool:
     """Return whether a fix is that of a finding, and edits an object that workloads share, such as a pool."""
     return bool(fix) and fix == found.fix and any(edit.object not in found.objects for edit in found.edits)
+
+
+def _beside(found: Finding, check: StaticFinding) -> str:
+    """Return the sentences of a failed check, without the reasons that a finding gives too."""
+    return sentence(check.title or check.message, *(reason for reason in check.why if reason not in found.why))
 
 
 def _is_same_cause(found: Finding, check: StaticFinding) -> bool:

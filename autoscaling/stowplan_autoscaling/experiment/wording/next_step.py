@@ -68,8 +68,7 @@ def _to_correct(correction: Correction | None, asked: Asked, *, is_load: bool) -
         return f"{start}. {correction.sentences}", correction.command
     if correction.command:
         return f"{start}. This command plans it with the edit of finding 1", correction.command
-    what = some_of(asked.files, 2) if asked.files else "the change"
-    return f"{start}. Add the edit of finding 1 to {what}, and plan again", ""
+    return f"{start}. Add the edit of finding 1 to the change, and plan again", ""
 
 
 def _to_evaluate(report: ComparisonReport, asked: Asked) -> tuple[str, str]:
@@ -121,11 +120,14 @@ def _to_apply(subject: Subject, asked: Asked, *, is_alone: bool) -> tuple[str, s
             return "keep the cluster as it is, unless you want the change for another reason than its cost", ""
     start = "if you accept all effects above, apply" if outcome_of(subject) is Outcome.CAUTION else "apply"
     patches = asked.patches.get(name)
+    notes = (note for note in report.notes if name in note.candidates or not note.candidates)
+    if patches is not None and any(note.code == "owner" for note in notes):
+        return f"{start} the values in {patches.folder} through the owner that is named above", ""
     if patches is None:
         what = some_of(asked.files, 2) if asked.files else "it" if is_alone else "the best one"
         diff = report.review.diff_of(name) if report.review else ()
         if any(change.action == "deleted" for change in diff):
-            what += ", if you mean its deletions. `kubectl apply` alone deletes nothing"
+            what += ". If you mean its deletions, make them too, since `kubectl apply` alone deletes nothing"
         return f"{start} {what}. Its undo is in {asked.undo}" if asked.undo else f"{start} {what}", ""
     if asked.files:
         return f"{start} {some_of(asked.files, 2)}, and then the patches in {patches.folder}", ""

@@ -57,7 +57,12 @@ def more_evictions(subject: Subject) -> SideEffect | None:
     later, count = _later_evictions(subject), counted(ceil(evictions.median), "more eviction")
     if later is not None and sum(later.values()) <= subject.baseline.metrics["evictions"].high:
         return SideEffect(f"about {counted(ceil(evictions.median), 'pod')} would be evicted once", lasts=False)
-    return SideEffect(f"the change would cause about {count} in {in_words(subject.report.duration)}")
+    clause = f"the change would cause about {count} in {in_words(subject.report.duration)}"
+    transition = subject.candidate.transition
+    once = sum(transition.evictions.values()) if transition else 0
+    if 0 < once < evictions.median:
+        return SideEffect(clause, why=(f"Of those evictions, {once:,} would happen once, while nodes are replaced.",))
+    return SideEffect(clause)
 
 
 def _lasts(subject: Subject, ruling: Ruling) -> bool:

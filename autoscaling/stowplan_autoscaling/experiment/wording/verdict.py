@@ -15,6 +15,7 @@ from stowplan_autoscaling.experiment.judging.outcomes import HARMS
 from stowplan_autoscaling.results.findings.templates import named
 from stowplan_autoscaling.results.review import RebuiltComparison
 from stowplan_autoscaling.spec.errors import some_of
+from stowplan_autoscaling.spec.gap_codes import GAP_CODES
 from stowplan_autoscaling.spec.measures import family_of
 
 from . import counted, money, parts, share_of
@@ -215,7 +216,12 @@ def _missing(subject: Subject) -> str:
     if any(ruling.blocks for ruling in report.rulings_of(name)):
         return f"{counted(len(report.seeds), 'run')} cannot rule out harm"
     gaps = report.coverage.gaps_of(name) if report.coverage else []
-    return gaps[0].reason if gaps else ""
+    if not gaps:
+        return ""
+    reason, row = gaps[0].reason, GAP_CODES.get(gaps[0].code)
+    if row is not None and row.brief and not _fits(f"{Outcome.NOT_EVALUATED.word}: {reason}."):
+        return row.brief
+    return reason
 
 
 def _saving_despite_outages(report: ComparisonReport, candidate: CandidateReport) -> str:
