@@ -24,6 +24,7 @@ from stowplan_autoscaling.results.notes import Note, note
 from stowplan_autoscaling.results.report import NodeShare, Recovery, WorkloadHarm
 from stowplan_autoscaling.spec.errors import some_of
 from stowplan_autoscaling.spec.gaps import EVERY_WORKLOAD, NODES, applies, new_gap
+from stowplan_autoscaling.spec.option_terms import terms_of
 from stowplan_autoscaling.spec.recording import Gap, RecordingSpec
 from stowplan_autoscaling.terms import Term
 
@@ -160,7 +161,8 @@ def gaps_of(kind: str, loaded: LoadedSimulation, nodes: Sequence[NodeShare], rec
     for first, *others in frozen.values():
         names = tuple(each.workload for each in (first, *others))
         reason = f"the run keeps {some_of(names, 1)} frozen ({first.cause})"
-        found.append(new_gap("workload-frozen", reason, remedy=first.remedy, workloads=names))
+        with terms_of(loaded.simulation):
+            found.append(new_gap("workload-frozen", reason, remedy=first.remedy, workloads=names))
     if not found and any(each.cause == "frozen" for each in recovery.harms):
         found.append(new_gap("workload-frozen", "pods on the lost nodes have no simulated controller"))
     if recovery.lost_majority:

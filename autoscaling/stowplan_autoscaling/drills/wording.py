@@ -106,7 +106,7 @@ def notes(short_before: Sequence[str], runs: Mapping[str, Sequence[Recovery]], f
         text = f"before any fault, these lack replicas, lose load or roll out: {short_names(short_before)}"
         yield note("short-before", text, is_decisive=True)
     if "traffic" in runs and factor is None:
-        text = "the result of the traffic drill is that of 10% more load"
+        text = "the traffic drill passes or fails on 10% more load, whatever its headroom is"
         yield note("default-factor", text, remedy=f"ask about more with {Term.FACTOR}", is_decisive=True)
     if any(each.ended_instances for each in recoveries):
         hanging = "if it only hangs, its pods are evicted after 5 min, and those of a StatefulSet wait for the deletion"

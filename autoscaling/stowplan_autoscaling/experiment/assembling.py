@@ -150,16 +150,16 @@ def report_of(
     spec = plan.first.spec
     gains = [each for each in differences.values() if each.baseline == plan.baseline and each.outcome == "better"]
     saving = {each.candidate for each in gains if each.metric in {*COSTS, FOOTPRINT}} - priced
-    of_runs = {
-        name: [
-            *unknown.gaps.get(name, ()),
-            *transition_gaps(plan.loaded[name], runs[name], runs[plan.baseline]),
-            *rehearsal_gaps(whole, name),
-        ]
-        for name in changed
-    }
     footprints = {name: [run.footprints or {} for run in own] for name, own in runs.items()}
     with terms_of(whole.first.simulation):
+        of_runs = {
+            name: [
+                *unknown.gaps.get(name, ()),
+                *transition_gaps(plan.loaded[name], runs[name], runs[plan.baseline]),
+                *rehearsal_gaps(whole, name),
+            ]
+            for name in changed
+        }
         coverage = coverage_of(whole, changed, backtest, saving, of_runs, footprints=footprints)
         notes = notes_of(whole, bands, change_assumptions(whole, changed, bands, runs), is_estimate=is_estimate)
     nodes = nodes_of_today(plan) if spec.recording else ()

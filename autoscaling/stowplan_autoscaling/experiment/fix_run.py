@@ -16,7 +16,7 @@ from stowplan_autoscaling.inputs.keys import Key
 from stowplan_autoscaling.loading.checks.known import labels_of_node
 from stowplan_autoscaling.loading.pools.autoscaler_groups import pool_name_of
 from stowplan_autoscaling.loading.pools.group_objects import GROUP
-from stowplan_autoscaling.results.findings import is_broken, sentence, with_action
+from stowplan_autoscaling.results.findings import identity, is_broken, sentence, with_action
 from stowplan_autoscaling.results.findings.causes.traits import Trait
 from stowplan_autoscaling.results.findings.wording import has_trait
 from stowplan_autoscaling.results.records import TABLES, NodeRecord, PodRecord
@@ -38,6 +38,7 @@ if TYPE_CHECKING:
     from .comparison import CandidateReport, ComparisonReport, Finding
     from .runner import Progress
 
+_HIGHER_LOAD: Final = 1.25
 _MOST_RUNS: Final = 5
 """One run is the rule. Further ones tell apart edits that contradict each other, or that do harm together."""
 _ROUNDS: Final = 3
@@ -240,7 +241,17 @@ class _Trial:
             return False
         if any(map(is_idle_autoscaler, self._findings)) and _needs_autoscaler(found, after):
             return False
-        return self._effect_on(found, after).outcome == "fixed"
+        return not _is_of_higher_load(found, self._before) and self._effect_on(found, after).outcome == "fixed"
+
+
+def _is_of_higher_load(found: Finding, run: ShortRun) -> bool:
+    """Return whether a finding is about a peak that asked for clearly more replicas than a short run does."""
+    if not has_trait(found, Trait.LIMITS_GROWTH) or "wanted" not in found.evidence:
+        return False
+    same = (other for other in run.report.finding_details if identity(other) == identity(found))
+    return any(
+        float(found.evidence["wanted"]) > _HIGHER_LOAD * float(other.evidence.get("wanted", 0)) for other in same
+    )
 
 
 def _needs_autoscaler(found: Finding, run: ShortRun) -> bool:

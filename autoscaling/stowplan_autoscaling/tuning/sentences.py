@@ -13,6 +13,7 @@ from stowplan_autoscaling.inputs.keys import Key
 from stowplan_autoscaling.loading.load import LoadedSimulation
 from stowplan_autoscaling.results.review import StaticFinding
 from stowplan_autoscaling.spec.errors import some_of
+from stowplan_autoscaling.terms import Term, simulation_terms
 
 from .changes import Change
 from .containers import present_requests
@@ -285,4 +286,5 @@ def usage_caveats(
 
 def estimated_prices(lookback: Lookback | None) -> str:
     """Say how to replace estimated prices. Only a Simulation file has no lookback."""
-    return f"Prices are estimates. Name your own with {'--prices' if lookback else 'spec.prices.file'}."
+    with simulation_terms(knows_fields=not lookback):
+        return f"Prices are estimates. Name your own with {Term.PRICES}."

@@ -22,6 +22,7 @@ from stowplan_operator.planning.driver import answered
 from stowplan_operator.planning.question import Listener, Question
 
 from .application import BadInput, Failure, reader_may_leave
+from .example import RECORDING, example_directory
 from .options.gate import GATE_FAILED, gate_exit_code
 from .options.types import check_parquet
 from .output.documents import print_document
@@ -32,6 +33,7 @@ if TYPE_CHECKING:
     from stowplan_autoscaling.drills import DrillReport
     from stowplan_autoscaling.experiment import ComparisonReport, Executor, Plan
     from stowplan_autoscaling.experiment.runner import Progress
+    from stowplan_autoscaling.experiment.wording.repeating import Asked
     from stowplan_operator.planning import Prepared
 
 _PAGE = "report.html"
@@ -377,17 +379,33 @@ def _listed(report: ComparisonReport, showing: Showing) -> set[str]:
     return {item for block in blocks if isinstance(block, Listing) for item in block.items}
 
 
+def _asked(showing: Showing, root: str) -> Asked:
+    """Return what the commands of an answer must repeat."""
+    from stowplan_autoscaling.experiment.wording.repeating import Asked, GivenChange
+
+    change = None if showing.change_files is None else GivenChange(showing.change_files, showing.sets)
+    asked = Asked(showing.input_options, change, showing.files, showing.undo)
+    if "--example" in asked.options:
+        # `drill --example` is another cluster.
+        others = [option for option in asked.options if option != "--example"]
+        asked = replace(asked, drill_options=["--snapshot", str(example_directory() / RECORDING), *others])
+    if showing.has_patches:
+        from .written_patches import written_patches
+
+        asked = replace(asked, patches=written_patches(root))
+    return asked
+
+
 def _show(report: ComparisonReport, showing: Showing, root: str, page: str) -> None:
     from stowplan_autoscaling.experiment.wording.answer import answer_of
 
     if showing.output == "table":
-        from stowplan_autoscaling.experiment.wording.repeating import Asked, GivenChange
-
         from .output.answer import print_answer
         from .output.compare_tables import print_comparison
 
+        asked = _asked(showing, root)
         if showing.details:
-            print_comparison(report, sys.stdout, root, page, options=showing.input_options)
+            print_comparison(report, sys.stdout, root, page, options=showing.input_options, asked=asked)
         else:
             patches = None
             if report.nodes:
@@ -395,12 +413,6 @@ def _show(report: ComparisonReport, showing: Showing, root: str, page: str) -> N
                 from stowplan_autoscaling.experiment.fix_patches import fix_patches
 
                 patches = fix_patches(report, root)
-            change = None if showing.change_files is None else GivenChange(showing.change_files, showing.sets)
-            asked = Asked(showing.input_options, change, showing.files, showing.undo)
-            if showing.has_patches:
-                from .written_patches import written_patches
-
-                asked = replace(asked, patches=written_patches(root))
             answer = answer_of(report, options=showing.input_options, patches=patches, asked=asked)
             print_answer(answer, sys.stdout, {"map" if report.nodes else "report": page} if page else {"results": root})
     elif showing.output == "markdown":

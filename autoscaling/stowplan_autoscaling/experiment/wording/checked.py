@@ -8,10 +8,11 @@ from typing import Final
 from msgspec.structs import replace
 
 from stowplan_autoscaling.answers.blocks import Listing
+from stowplan_autoscaling.answers.clauses import sentence
 from stowplan_autoscaling.experiment.comparison import ComparisonReport
 
 from . import counted, parts, seconds
-from .effect import rebuilt_sentences, rollout_lines, saving_source
+from .effect import no_effect_clause, rebuilt_sentences, rollout_lines, saving_source, untested_setting
 from .profiles import has_own_nodes, profile_lines
 from .side_effects import side_effects
 from .sizes import size_doubts
@@ -98,6 +99,8 @@ def _other_effects(subject: Subject) -> list[str]:
     report, candidate = subject.report, subject.candidate
     cost = cost_of(report, candidate)
     return [
+        # Of several alternatives, the headline does not say why one gets a caution.
+        sentence(no_effect_clause(subject)) if len(report.candidates) > 2 and untested_setting(subject) else "",
         saving_source(subject, cost) if cost and cost.outcome == "better" and has_own_nodes(candidate) else "",
         *profile_lines(candidate, cost, report.currency),
         *rollout_lines(report, candidate.name),

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import shlex
+from dataclasses import replace
 from typing import Final, NamedTuple
 
 from stowplan_autoscaling.answers.blocks import Paragraph
@@ -94,7 +95,7 @@ def _remedy(report: ComparisonReport, gap: GapReport, asked: Asked) -> tuple[str
 
 
 def _drill(step: str, name: str, asked: Asked) -> tuple[str, str]:
-    command = asked.command("drill", name)
+    command = replace(asked, options=asked.drill_options or asked.options).command("drill", name)
     return step if command else f"{step} with `stowplan drill {name}`", command
 
 

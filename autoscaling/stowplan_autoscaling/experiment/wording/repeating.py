@@ -47,6 +47,8 @@ class Asked:
     files: Sequence[str] = ()
     undo: str = ""
     patches: Mapping[str, WrittenPatches] = field(default_factory=dict)
+    drill_options: Sequence[str] = ()
+    """These name the same cluster for `drill`, if `options` do not."""
 
     def command(self, *words: str) -> str:
         """Return a command with the same cluster and the same change, or "" if none can repeat the change."""

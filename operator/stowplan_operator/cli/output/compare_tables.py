@@ -12,6 +12,7 @@ from stowplan_autoscaling.experiment.comparison import ComparisonReport
 from stowplan_autoscaling.experiment.wording import amount
 from stowplan_autoscaling.experiment.wording.answer import answer_of
 from stowplan_autoscaling.experiment.wording.details import goal_blocks, metric_blocks, setting_blocks
+from stowplan_autoscaling.experiment.wording.repeating import Asked
 
 from .answer import print_answer
 from .sparklines import sparkline, sparks_of
@@ -20,10 +21,15 @@ _SHOWN_CURVES: Final = ("replicas", "ready", "pending", "nodes", "cost", "cpuReq
 
 
 def print_comparison(
-    report: ComparisonReport, file: IO[str], root: str, page: str = "", options: Sequence[str] = ()
+    report: ComparisonReport,
+    file: IO[str],
+    root: str,
+    page: str = "",
+    options: Sequence[str] = (),
+    asked: Asked | None = None,
 ) -> None:
     """Print the whole answer, then the details. `root` has the results, and `page` is the HTML report or ""."""
-    answer = answer_of(report, options=options, details=True)
+    answer = answer_of(report, options=options, details=True, asked=asked)
     details = _details(RealNames(report.rollouts).view(report), sparks_of(file)) if report.seeds else []
     paths = {"results": root, "report": page}
     print_answer(replace(answer, blocks=[*answer.blocks, *details]), file, paths, details=True)

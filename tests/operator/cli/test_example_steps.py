@@ -1,0 +1,29 @@
+"""The steps that the answers about the bundled example advise are for that cluster, and promise no more than ran."""
+
+import pytest
+
+from support.commands import invoke
+
+pytestmark = [pytest.mark.slow, pytest.mark.shares_runs]
+
+
+def planned(folder, *options):
+    result = invoke("plan", "--example", "--seeds=1", "-j1", "--no-report", "--results", folder, *options)
+    return " ".join(result.stdout.split())
+
+
+def test_the_advised_drill_is_of_the_planned_cluster_with_details_too(tmp_path):
+    text = planned(tmp_path, "--set=hpa/storefront:max=60", "--details")
+    assert "stowplan drill traffic --snapshot " in text
+    assert "generated.stowplan" in text
+
+
+def test_an_alternative_that_never_took_effect_says_so(tmp_path):
+    text = planned(tmp_path, "--set=hpa/storefront:max=8,60")
+    assert "60: The change never took effect." in text
+    assert "8: The change never took effect." not in text
+
+
+def test_a_maximum_that_was_tried_only_below_the_peak_is_no_fix(tmp_path):
+    text = planned(tmp_path, "--set=hpa/storefront:max=8", "--set=deploy/storefront:cpu=500m")
+    assert "Try Raise maxReplicas from 8" in text
