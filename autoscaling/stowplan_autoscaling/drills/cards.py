@@ -59,7 +59,7 @@ def small_findings(report: DrillReport) -> list[str]:
     has_several = len({drill.candidate for drill in report.drills}) > 1
     drills: dict[str, list[str]] = defaultdict(list)
     for drill in report.drills:
-        texts = [finding_card(found).title for found in drill.findings if has_trait(found, Trait.HARMLESS)]
+        texts = [_small_text(found) for found in drill.findings if has_trait(found, Trait.HARMLESS)]
         if drill.headroom is not None and drill.status != "not evaluated":
             texts.append(_headroom(drill))
         if drill.killed_pods and not any(found.code == "drill-jobs-killed" for found in drill.findings):
@@ -70,6 +70,11 @@ def small_findings(report: DrillReport) -> list[str]:
         for text in texts:
             drills[text].append(_name(drill, has_several=has_several))
     return [f"In {_the_drills(names)}: {sentence(text)}" for text, names in drills.items()]
+
+
+def _small_text(found: Finding) -> str:
+    """Return a finding's title, and its cause if it has one."""
+    return sentence(finding_card(found).title, *(found.why[:1] if found.cause else ()))
 
 
 def _the_drills(names: Sequence[str]) -> str:

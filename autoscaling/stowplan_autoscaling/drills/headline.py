@@ -8,6 +8,8 @@ from typing import Final
 from stowplan_autoscaling.answers.clauses import sentence
 from stowplan_autoscaling.experiment.judging.fault_rules import SEVERITY
 from stowplan_autoscaling.experiment.wording import counted, seconds
+from stowplan_autoscaling.results.findings.causes.traits import Trait
+from stowplan_autoscaling.results.findings.wording import has_trait
 from stowplan_autoscaling.results.report import WorkloadHarm
 from stowplan_autoscaling.spec.errors import some_of
 
@@ -97,7 +99,7 @@ def _gravity(harm: WorkloadHarm) -> tuple[float, ...]:
 
 def _damage(drill: DrillResult, objects: Collection[str] = ()) -> str:
     """Return the worst that a drill does to these objects, or to any. It is "" if only the findings can tell that."""
-    blocking = (found for found in drill.findings if found.code == "upgrade-blocked")
+    blocking = (found for found in drill.findings if has_trait(found, Trait.STOPS_UPGRADE))
     blockers = [name for found in blocking for name in found.objects if not objects or name in objects]
     if blockers:
         return f"{short_names(blockers, 1)} would block the drain of a node"

@@ -114,7 +114,7 @@ def _active_documents(
             try:
                 yield from (document for document in documents_in(value, source, third_party) if document.is_active)
             except InputError as error:
-                warnings.append(f"the baseline runs without {error}")
+                warnings.append(f"the baseline leaves out a scheduler profile ({error})")
 
 
 def _stored(document: SchedulerDocument, warnings: list[str]) -> Object:

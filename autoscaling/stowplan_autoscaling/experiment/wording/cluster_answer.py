@@ -28,6 +28,7 @@ from .transitions import present_cost
 
 __all__ = ["Patches", "cluster_answer", "cluster_findings", "is_about_cluster"]
 
+_SAME_SHARE: Final = 0.02
 _SAME_COST: Final = 0.01
 """Two figures for the cost are the same if they differ by this share at most."""
 _LINES: Final = 40
@@ -232,9 +233,19 @@ def _fullness(report: ComparisonReport) -> str:
     cpu, memory = medians["requested.cpu"], medians["requested.memory"]
     requests = f"request {cpu:.0%} of the cluster's CPU and {memory:.0%} of its memory"
     if not _has_history(report):
-        return f"Pods {requests}."
+        is_as_today = not report.scope.is_replayed or _agrees_with_pools(report, cpu)
+        return f"Pods {requests}." if is_as_today else f"Once pods and nodes have settled, pods would {requests}."
     # The node map and the table of pools have the figures of the snapshot, which may be far from these.
     return f"On average, pods {requests}, and use {medians['used.cpu']:.0%} and {medians['used.memory']:.0%}."
+
+
+def _agrees_with_pools(report: ComparisonReport, cpu: float) -> bool:
+    """Return whether a requested share of the CPU lies between those that the pools have in the snapshot."""
+    shares = []
+    for pool in {node.pool for node in report.nodes if node.cores}:
+        nodes = [node for node in report.nodes if node.pool == pool]
+        shares.append(sum(node.cpu * node.cores for node in nodes) / sum(node.cores for node in nodes))
+    return min(shares, default=cpu) - _SAME_SHARE <= cpu <= max(shares, default=cpu) + _SAME_SHARE
 
 
 def _unmanaged(report: ComparisonReport) -> str:

@@ -47,8 +47,13 @@ def measured_harms(report: ComparisonReport, name: str) -> list[Ruling]:
     harms = [harm for harm in rulings_to_list(report.rulings_of(name, "harm")) if harm.check not in failed]
     by_workload = {family_of(harm.metric) for harm in harms if harm.workload and harm.metric}
     own = [harm for harm in harms if harm.workload or family_of(harm.metric) not in by_workload]
-    # Missing pods are the easiest harm to picture, and cause most others.
-    return sorted(dict.fromkeys(own), key=lambda harm: (not harm.workload, family_of(harm.metric) not in SHORTAGES))
+
+    def order(harm: Ruling) -> tuple[bool, bool, bool]:
+        is_mostly_down = family_of(harm.metric) == "downtime" and (harm.after or 0.0) > report.duration / 2
+        # Short of a long outage, missing pods are the easiest harm to picture, and cause most others.
+        return not harm.workload, not is_mostly_down, family_of(harm.metric) not in SHORTAGES
+
+    return sorted(dict.fromkeys(own), key=order)
 
 
 def failed_checks(report: ComparisonReport, name: str) -> list[StaticFinding]:

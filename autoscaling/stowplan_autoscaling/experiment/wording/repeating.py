@@ -14,7 +14,7 @@ from .finding_cards import edit_command
 
 _SEPARATE_KEYS: Final = frozenset({
     "load", "replicas", "cpu", "cpuLimit", "memory", "memoryLimit", "target", "min", "max", "instanceTypes",
-    "consolidationPolicy", "consolidateAfter",
+    "capacityType", "consolidationPolicy", "consolidateAfter",
 })  # fmt: skip
 """No two of these keys of --set write the same field."""
 
