@@ -104,7 +104,8 @@ def rendered(found: _Found, seeds: Sequence[Finding]) -> _Found:
         message=message,
         fix=found.fix if found.edits else fields.get("advice") or usual_fix(found),
     )
-    if "is_predicted" in found.evidence:
+    is_seen_today = "lasted" in fields or "down" in fields
+    if "is_predicted" in fields and not is_seen_today:
         found = as_predicted(found)
     return replace(found, action=action_of(found))
 

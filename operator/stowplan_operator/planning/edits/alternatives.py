@@ -107,7 +107,7 @@ class Edits:
             editor.apply(self.files.patches, alternative.assignments)
             for assignment in editor.idle:
                 if all(assignment in other.assignments for other in self.alternatives):
-                    warnings.append(f"{assignment.option} changes nothing: that is the present value")
+                    warnings.append(f"{assignment.source} changes nothing: that is the present value")
             group_edits, gaps = _group_edits(editor.edited.values(), warnings)
             # The templates of one-off pods are no objects of the cluster, so no file can patch them.
             templates = [editor.edited.pop(key) for key in list(editor.edited) if key.kind == RECORDED_POD]

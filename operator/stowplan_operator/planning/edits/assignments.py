@@ -35,6 +35,11 @@ class Assignment:
     @property
     def option(self) -> str:
         """Return the option that makes this assignment."""
+        return f"--set {self.subject}:{self.key}={self.value}"
+
+    @property
+    def source(self) -> str:
+        """Return the assignment as a message names it."""
         return f"{Term.SET} {self.subject}:{self.key}={self.value}"
 
 

@@ -15,7 +15,7 @@ from .editing import EditedObject
 def component_of(edits: Iterable[EditedObject], cluster: Sequence[Object]) -> Components:
     """Return the files for what --set changes in one alternative."""
     assigned = [edit for edit in edits if edit.assigned]
-    options = dict.fromkeys(source for edit in assigned for source in edit.sources)
+    options = dict.fromkeys(option for edit in assigned for option in edit.options)
     owners = {written_key(value): at(value, "metadata").get("ownerReferences") for value in cluster}
 
     def with_owners(manifest: Object) -> Object:

@@ -58,6 +58,8 @@ class EditedObject:
     withheld: WithheldFields
     is_deleted: bool = False
     sources: list[str] = field(default_factory=list)
+    options: list[str] = field(default_factory=list)
+    """The sources as a command line gives them, so that a patch is the same whoever wrote it."""
     assigned: set[str] = field(default_factory=set)
     """The fields that a --set has changed."""
 
@@ -111,7 +113,7 @@ class Editor:
         """Delete an object."""
         self._open(live, source).is_deleted = True
 
-    def _open(self, value: Object, source: str) -> EditedObject:
+    def _open(self, value: Object, source: str, option: str = "") -> EditedObject:
         # A node's capacity is in its status.
         dropped = {WITHHELD} if value["kind"] == "Node" else {WITHHELD, "status"}
         manifest = {name: part for name, part in value.items() if name not in dropped}
@@ -122,6 +124,7 @@ class Editor:
         if edit.is_deleted:
             raise FieldError("", f"{edit.sources[-1]} deletes this object")
         edit.sources.append(source)
+        edit.options.append(option or source)
         return edit
 
     def _patch(self, patch: ObjectPatch) -> None:
@@ -194,7 +197,9 @@ class Editor:
             )
         # The min and the max of a fixed group are one setting, which either key may have made already.
         is_repeat = (
-            len(selected) == 1 and is_fixed_group(selected[0]) and self._open(selected[0], assignment.option).assigned
+            len(selected) == 1
+            and is_fixed_group(selected[0])
+            and self._open(selected[0], assignment.source, assignment.option).assigned
         )
         if not changed and not is_repeat and not any(map(is_new_group, selected)):
             self.idle.append(assignment)
@@ -213,7 +218,7 @@ class Editor:
             )
             if warning not in self._warnings:
                 self._warnings.append(warning)
-        edit = self._open(live, assignment.option)
+        edit = self._open(live, assignment.source, assignment.option)
         # Unlike deepcopy, this separates the parts that a YAML anchor shares.
         new = json.loads(json.dumps(edit.new, default=str))
         try:
