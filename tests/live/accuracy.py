@@ -71,7 +71,7 @@ def predictions_for(name, folder, results):
 
 
 def span(values, unit="", sign=""):
-    least, most = (f"{value:{sign}.1f}{unit}" for value in (min(values), max(values)))
+    least, most = (f"{value:{sign}z.1f}{unit}" for value in (min(values), max(values)))
     return least if least == most else f"{least} to {most}"
 
 
