@@ -40,6 +40,7 @@ class Term(Enum):
     REQUEST_METRIC = "--request-metric", "`stowplan plan --request-metric`"
     MAX_INPUT = "--max-input", "`stowplan plan --max-input`"
     FACTOR = "--factor", "`stowplan drill --factor`"
+    DRILL = "`stowplan drill -f` on the simulation.yaml of the results", "`stowplan drill --patch` on the patches"
 
     LOOKBACK = "--lookback", "spec.run.tune.lookback"
     ONLY = "--only", "spec.run.tune.only"

@@ -93,9 +93,11 @@ class Frozen(msgspec.Struct, frozen=True, kw_only=True, rename="camel"):
             if found:
                 first, *others = found[:_NAMED]
                 names = [first.object + f" ({first.detail})" * bool(first.detail), *(each.object for each in others)]
-                more = len(found) - len(names)
+                listed = ", ".join(names)
+                if more := len(found) - len(names):
+                    listed += f" and {more:,} more"
                 place = field_advice(" in spec.workloads.tasks") if reason == RUN_TIME else ""
-                causes.append(f"{heading}{place}, {', '.join(names)}" + f" and {more:,} more" * bool(more))
+                causes.append(f"{heading}{place}, {listed}")
         if not self.is_notable:
             return f"frozen: {'; '.join(causes)}"
         return (

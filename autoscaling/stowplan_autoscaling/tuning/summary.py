@@ -128,7 +128,7 @@ def _about_drills(search: Search) -> Iterator[str]:
         names = sorted({Key.parse(name).path for each in losses for name in each.workloads})
         yield (
             f"This is a trade-off: the loss of {some_of([each.drill for each in losses], 2)} gets worse for "
-            f"{some_of(names, 2)}. `stowplan drill --patch` on the patches shows why."
+            f"{some_of(names, 2)}. {Term.DRILL} shows why."
         )
 
 

@@ -27,6 +27,7 @@ def test_a_headline_has_at_most_two_sentences_on_two_lines():
         (GivenChange(sets=["hpa/web:target=30"]), "--set hpa/web:target=30 "),
         (GivenChange(sets=["deploy/shop/web:cpu=100m"]), "--set deploy/shop/web:cpu=100m "),
         (GivenChange(sets=["hpa/staging/web:max=8"]), "--set hpa/staging/web:max=8 "),
+        (GivenChange(sets=["nodegroup/web:max=3"]), "--set nodegroup/web:max=3 "),
         (GivenChange(sets=["hpa/*:max=8"]), None),
         (GivenChange(sets=["hpa/web:spec.maxReplicas=8"]), None),
         (None, None),
@@ -42,3 +43,8 @@ def test_a_command_repeats_the_change_and_sets_no_field_twice(change, repeated):
 def test_a_traffic_policy_is_shown_only_if_kubernetes_allows_it(value, shown):
     (leaf,) = changed_leaves({"spec": {"externalTrafficPolicy": "Cluster"}}, {"spec": {"externalTrafficPolicy": value}})
     assert shown_value(value, leaf, None) == shown
+
+
+def test_a_fixed_group_gets_no_command_with_two_sizes():
+    found = Finding(edits=(FixEdit(object="NodePool main", key="min", value="4"),))
+    assert command_with_change(found, [], GivenChange(sets=["nodegroup/main:max=2"])) == ""

@@ -124,7 +124,7 @@ def test_what_only_a_run_without_history_shows_is_a_prediction(tmp_path):
     cluster = grouped([("work", 2, 0, 3)]).deployment("web", 1, "1").deployment("api", 1, "1")
     for pod, host in zip(cluster.of("Pod")[-2:], cluster.of("Node"), strict=True):
         pod["spec"]["nodeName"] = host["metadata"]["name"]
-    assert "have settled, pods would request" in priced_clusters.plan(tmp_path, cluster)
+    assert "over the next 60 min, pods would request" in priced_clusters.plan(tmp_path, cluster)
     titles = {found["code"]: found["title"] for found in stored(tmp_path)["candidates"][0]["findings"]}
     assert titles["single-replica-moved"].startswith("The node autoscaler would evict the only replica")
 

@@ -233,8 +233,9 @@ def _fullness(report: ComparisonReport) -> str:
     cpu, memory = medians["requested.cpu"], medians["requested.memory"]
     requests = f"request {cpu:.0%} of the cluster's CPU and {memory:.0%} of its memory"
     if not _has_history(report):
-        is_as_today = not report.scope.is_replayed or _agrees_with_pools(report, cpu)
-        return f"Pods {requests}." if is_as_today else f"Once pods and nodes have settled, pods would {requests}."
+        if report.scope.is_replayed and not _agrees_with_pools(report, cpu):
+            return f"On average over the next {seconds(report.duration)}, pods would {requests}."
+        return f"Pods {requests}."
     # The node map and the table of pools have the figures of the snapshot, which may be far from these.
     return f"On average, pods {requests}, and use {medians['used.cpu']:.0%} and {medians['used.memory']:.0%}."
 

@@ -12,6 +12,7 @@ from stowplan_autoscaling.results.report import Finding
 
 from .finding_cards import edit_command
 
+_POOLS: Final = ("nodepool", "nodegroup")
 _SEPARATE_KEYS: Final = frozenset({
     "load", "replicas", "cpu", "cpuLimit", "memory", "memoryLimit", "target", "min", "max", "instanceTypes",
     "capacityType", "consolidationPolicy", "consolidateAfter",
@@ -69,7 +70,9 @@ def command_with_change(found: Finding, options: Sequence[str], change: GivenCha
         edited = {edit.key for edit in found.edits if _may_name(target, Key.parse(edit.object))}
         if key in edited:
             continue
-        if "*" in target or (edited and not _SEPARATE_KEYS.issuperset({key, *edited})):
+        # In a group that no autoscaler scales, min and max are both its size.
+        is_size = target.lower().startswith(_POOLS) and {"min", "max"} <= {key, *edited}
+        if "*" in target or is_size or (edited and not _SEPARATE_KEYS.issuperset({key, *edited})):
             # Two keys may name the same field, and `plan` refuses a field that is set twice.
             return ""
         words += ["--set", argument]
@@ -78,4 +81,6 @@ def command_with_change(found: Finding, options: Sequence[str], change: GivenCha
 
 def _may_name(target: str, key: Key) -> bool:
     """Return whether the target of a --set, such as hpa/web or hpa/shop/web, has an object's name and namespace."""
+    if key.namespace and target.lower().startswith(_POOLS):
+        return False
     return target.split("/", 1)[-1] in {key.name, key.path}
