@@ -14,6 +14,7 @@ from stowplan_autoscaling.experiment.today.merging import is_urgent, one_for_eac
 from stowplan_autoscaling.results.findings import is_broken
 from stowplan_autoscaling.results.findings.templates import capitalized
 from stowplan_autoscaling.results.findings.wording import brief_of
+from stowplan_autoscaling.results.survey import surveyed_pools
 
 from . import cost_tables, counted, money, parts, seconds
 from .asked import asked_blocks, asked_sentences
@@ -242,10 +243,7 @@ def _fullness(report: ComparisonReport) -> str:
 
 def _agrees_with_pools(report: ComparisonReport, cpu: float) -> bool:
     """Return whether a requested share of the CPU lies between those that the pools have in the snapshot."""
-    shares = []
-    for pool in {node.pool for node in report.nodes if node.cores}:
-        nodes = [node for node in report.nodes if node.pool == pool]
-        shares.append(sum(node.cpu * node.cores for node in nodes) / sum(node.cores for node in nodes))
+    shares = [pool.cpu for pool in surveyed_pools(report.nodes)]
     return min(shares, default=cpu) - _SAME_SHARE <= cpu <= max(shares, default=cpu) + _SAME_SHARE
 
 
