@@ -7,7 +7,7 @@ import textwrap
 from collections import defaultdict
 from pathlib import Path
 
-from stowplan_autoscaling.loading.kinds import LISTED_KINDS
+from stowplan_autoscaling.loading.schema.kinds import LISTED_KINDS
 
 FILE = Path(__file__).parent / "kustomize/components/live-simulations/rbac.yaml"
 EXAMPLE = Path(__file__).parents[1] / "examples/ci/role.yaml"

@@ -9,11 +9,11 @@ from stowplan_autoscaling.ecosystem.clouds import CLOUDS
 from stowplan_autoscaling.ecosystem.workloads import WORKLOAD_KINDS, WorkloadKind
 from stowplan_autoscaling.edits.setters import ALIASES, short_keys
 from stowplan_autoscaling.edits.setters.node_groups import SHORT_FLAGS
-from stowplan_autoscaling.fitting.queue_causes import TRIGGER_TYPES, Broker
+from stowplan_autoscaling.fitting.queues.brokers import TRIGGER_TYPES, Broker
 from stowplan_autoscaling.inputs.managed_schedulers import PROVIDERS
 from stowplan_autoscaling.loading.changed_fields import SCHEDULER
-from stowplan_autoscaling.loading.kinds import KINDS
 from stowplan_autoscaling.loading.pools.group_objects import GROUP, VERSION
+from stowplan_autoscaling.loading.schema.kinds import KINDS
 from stowplan_autoscaling.supply.cluster_autoscaler.options import default_flags
 
 _OTHER_TARGETS: Final = (

@@ -19,7 +19,7 @@ import pytest
 from hypothesis import settings
 
 from stowplan_autoscaling.experiment import LocalExecutor
-from stowplan_autoscaling.experiment.runner import InProcess
+from stowplan_autoscaling.experiment.executors.runner import InProcess
 from stowplan_operator.garbage import relax_collector
 from support.file_order import in_working_order
 from support.further_cases import further_cases

@@ -5,7 +5,8 @@ from types import SimpleNamespace
 
 import pytest
 
-from stowplan_autoscaling.experiment import LocalExecutor, compare, local, plan_of
+from stowplan_autoscaling.experiment import LocalExecutor, compare, plan_of
+from stowplan_autoscaling.experiment.executors import local
 from stowplan_operator.cli import application, cli
 from support.experiments import written
 from support.processes import python_piped

@@ -7,8 +7,8 @@ from importlib import import_module
 from importlib.util import find_spec
 
 
-def lazy_exports(package: str, **names_by_module: str) -> Callable[[str], object]:
-    """Return a package's `__getattr__`. Each keyword is a module of it, with its exports separated by spaces."""
+def lazy_exports(package: str, names_by_module: dict[str, str]) -> Callable[[str], object]:
+    """Return a package's `__getattr__`. Each key is a module of it, with its exports separated by spaces."""
     homes = {name: module for module, names in names_by_module.items() for name in names.split()}
 
     def attribute(name: str) -> object:

@@ -4,7 +4,7 @@ import numpy as np
 import pytest
 
 from stowplan_autoscaling.contention.quota import MANY_THREADS, Bursts, throttling
-from stowplan_autoscaling.fitting.bursts import Counters, Evidence, fit_bursts
+from stowplan_autoscaling.fitting.usage.bursts import Counters, Evidence, fit_bursts
 
 PERIODS = 18_600
 

@@ -13,9 +13,9 @@ from deploy.linter import ESCALATIONS, lint
 from deploy.manifests import OWN_NAMESPACE, Manifest, documents, grants, listed, name_of, pod_templates, read
 from stowplan_operator.api.pool_rights import POOLS
 from stowplan_operator.api.rights import OPERATOR, WORKER
-from stowplan_operator.handlers.deployments import DeploymentSettings, objects_of
-from stowplan_operator.handlers.groups import GroupPlan
 from stowplan_operator.handlers.simulations.rights import SIMULATION_TTL
+from stowplan_operator.handlers.workers.deployments import DeploymentSettings, objects_of
+from stowplan_operator.handlers.workers.groups import GroupPlan
 from stowplan_scheduler import __version__
 from support.expected_grants import expected
 

@@ -10,7 +10,7 @@ import yaml
 from gitops.helm import REPOSITORY
 from stowplan_autoscaling.fitting.directory import write_files
 from stowplan_operator.planning import Proposal
-from stowplan_operator.planning.change import ProposedChange
+from stowplan_operator.planning.proposal.change import ProposedChange
 from support.programs import program
 from support.pull_requests import CHART, workload
 

@@ -15,8 +15,8 @@ from integration.crd_cases import POOL, SIMULATION, manifest
 from integration.crds import install, objects_path
 from integration.kube_api import KubeApi, sure
 from stowplan_autoscaling.resources import SimulationSpec
-from stowplan_operator.handlers.choosing import ProblemError
 from stowplan_operator.handlers.model_checks import check_model
+from stowplan_operator.handlers.profiles.choosing import ProblemError
 from stowplan_operator.resources.node_pool import NodePool, as_simulated
 from support.profile_strategies import Path, spoilt_one
 from support.sweeps import sampled

@@ -12,8 +12,8 @@ from stowplan_autoscaling.drills import Settings
 from stowplan_autoscaling.edits.setters import set_key
 from stowplan_autoscaling.loading.changed_fields import changed_fields
 from stowplan_operator.planning import drill
-from stowplan_operator.planning.edits.assignments import alternatives_of
-from stowplan_operator.planning.edits.merging import strategically_merged
+from stowplan_operator.planning.proposal.overrides.assignments import alternatives_of
+from stowplan_operator.planning.proposal.overrides.merging import strategically_merged
 from support.drill_clusters import Cluster
 from support.edits import POD, built_in, custom, proposed
 from support.tuning import kustomized

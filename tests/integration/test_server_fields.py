@@ -8,7 +8,7 @@ import pytest
 
 from integration.control_plane import ControlPlane
 from integration.scheduling_load import node
-from stowplan_operator.planning.change import Proposal, ProposedChange
+from stowplan_operator.planning.proposal.change import Proposal, ProposedChange
 from support.commands import invoke
 
 pytestmark = [pytest.mark.rig, pytest.mark.slow]

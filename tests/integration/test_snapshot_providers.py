@@ -12,7 +12,7 @@ from integration.crds import schemaless
 from integration.kubectl import Kubectl
 from integration.operator_bench import until
 from integration.scheduling_load import create_all, node
-from stowplan_autoscaling.loading.running_schedulers import running_schedulers
+from stowplan_autoscaling.loading.schedulers.running import running_schedulers
 from stowplan_operator.simulations.live import live_sources
 from stowplan_operator.simulations.messages import Live
 from support.provider_settings import aks, openshift, packing

@@ -13,7 +13,7 @@ from integration.kube_api import sure
 from live.recordings import keep_objects
 from live.saving_trials import PACK, node_pool
 from live.twins import INSTANCE_TYPE, Trial, deployment, running
-from stowplan_autoscaling.inputs.amounts import HOURS_PER_MONTH
+from stowplan_autoscaling.inputs.formats.amounts import HOURS_PER_MONTH
 
 PLACEBO = PACK | {"profiles": [{"schedulerName": "placebo"}]}
 PEAK = 1.4

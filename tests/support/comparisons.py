@@ -23,7 +23,7 @@ from stowplan_autoscaling.experiment.comparison import (
     VerdictReport,
 )
 from stowplan_autoscaling.experiment.judging.statistics import BOOTSTRAP_SEED, RESAMPLES, band, paired, quantile
-from stowplan_autoscaling.experiment.run_tables import Held, read_rows
+from stowplan_autoscaling.experiment.measures.run_tables import Held, read_rows
 from stowplan_autoscaling.results import RunReport
 from stowplan_autoscaling.results.backtest import Backtest, BacktestCurve, BacktestFigure
 

@@ -2,7 +2,7 @@
 
 from copy import deepcopy
 
-from stowplan_operator.planning.change import Proposal, ProposedChange, storable
+from stowplan_operator.planning.proposal.change import Proposal, ProposedChange, storable
 from support.pull_requests import HPA, workload
 
 POD = "spec.template.spec"

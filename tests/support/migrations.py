@@ -2,7 +2,7 @@
 
 import yaml
 
-from stowplan_autoscaling.fitting.migration import CLASSES_FILE, POOLS_FILE, migrated
+from stowplan_autoscaling.fitting.migration.candidate import CLASSES_FILE, POOLS_FILE, migrated
 from stowplan_autoscaling.fitting.output import DATA, Output
 from stowplan_autoscaling.loading.load import load_simulation
 from support.drill_clusters import Cluster

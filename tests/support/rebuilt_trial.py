@@ -2,7 +2,7 @@
 
     PYTHONPATH=tests python -m support.rebuilt_trial [--count 150] [--first 0] [--keep FOLDER]
 
-The edits are of the simulated fields of loading/fields.py, and of the instance type of a pool or group. The truth is a
+Edits are of simulated fields of loading/schema/fields.py, and of the instance type of a pool or group. The truth is a
 whole run before which every autoscaled node is lost and every workload is restarted, with the edit and without it. It
 calls an edit harm if only with it a workload lacks pods for six minutes, or its rollout hangs. An edit that outdates
 nodes also gets a run in which they are drained, and is harm if only with it a workload of several replicas has no ready
@@ -31,14 +31,14 @@ from stowplan_autoscaling.cosim.observers.loop_reports import loop_reports
 from stowplan_autoscaling.cosim.observers.pods import READY, STARTING
 from stowplan_autoscaling.ecosystem.workloads import WORKLOAD_KINDS
 from stowplan_autoscaling.experiment import compare, plan_of
+from stowplan_autoscaling.experiment.checks.static import static_findings
+from stowplan_autoscaling.experiment.checks.updates import refused_updates
+from stowplan_autoscaling.experiment.executors.runner import InProcess
 from stowplan_autoscaling.experiment.monthly.conditions import outdated_nodes
-from stowplan_autoscaling.experiment.runner import InProcess
-from stowplan_autoscaling.experiment.static_checks import static_findings
-from stowplan_autoscaling.experiment.static_updates import refused_updates
 from stowplan_autoscaling.fitting import Change, Settings, fit, write_directory
 from stowplan_autoscaling.inputs import InputError
 from stowplan_autoscaling.kernel import MINUTE, SECOND
-from stowplan_autoscaling.loading.fields import RULES, Use, use_of
+from stowplan_autoscaling.loading.schema.fields import RULES, Use, use_of
 from stowplan_autoscaling.results import Recorder, RunHeader
 from stowplan_autoscaling.results.sink import NullSink
 from stowplan_autoscaling.supply.loops.node_taints import set_unschedulable

@@ -6,13 +6,13 @@ from collections.abc import Iterator, Mapping
 from copy import deepcopy
 from typing import Any, Final
 
-from stowplan_operator.handlers.accepted import Memory, Stored, decode_memory, encode_memory
-from stowplan_operator.handlers.compiling import ProfileCompiler
-from stowplan_operator.handlers.groups import GroupPlan, GroupSettings
 from stowplan_operator.handlers.names import STATUS_MANAGER
 from stowplan_operator.handlers.observed import Health, RunningProfile, WorkerReport, observed
+from stowplan_operator.handlers.profiles.accepted import Memory, Stored, decode_memory, encode_memory
+from stowplan_operator.handlers.profiles.compiling import ProfileCompiler
+from stowplan_operator.handlers.profiles.url_verdicts import UrlVerdict
 from stowplan_operator.handlers.reconcile import Desired, Situation, reconcile
-from stowplan_operator.handlers.url_verdicts import UrlVerdict
+from stowplan_operator.handlers.workers.groups import GroupPlan, GroupSettings
 from stowplan_operator.worker.configuration import parse_configuration
 from stowplan_scheduler.timestamps import NANOSECONDS, format_time, parse_time
 

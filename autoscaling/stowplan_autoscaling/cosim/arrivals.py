@@ -11,7 +11,7 @@ from msgspec.structs import replace
 from stowplan_autoscaling.cluster.errors import ApiError
 from stowplan_autoscaling.inputs.errors import FieldError, InputError
 from stowplan_autoscaling.kernel import SECOND
-from stowplan_autoscaling.loading.loads import job_of
+from stowplan_autoscaling.loading.demand.loads import job_of
 from stowplan_autoscaling.loading.manifests import Manifest
 from stowplan_autoscaling.loading.typed import TYPES, typed_object
 from stowplan_scheduler.objects import key_of

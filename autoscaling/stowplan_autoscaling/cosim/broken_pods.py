@@ -9,7 +9,7 @@ from typing import TYPE_CHECKING, Final
 from stowplan_autoscaling.cluster.kubelet import ApplicationModel, ContainerModel, Kubelets, fixed
 from stowplan_autoscaling.cluster.kubelet.application import Probe
 from stowplan_autoscaling.inputs.workloads import REVISION_HASH_LABEL
-from stowplan_autoscaling.loading.health import broken_pods
+from stowplan_autoscaling.loading.dumps.health import broken_pods
 from stowplan_autoscaling.loading.owners import at, owner_of
 from stowplan_scheduler.objects import controller_of
 

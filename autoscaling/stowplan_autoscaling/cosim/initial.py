@@ -14,11 +14,11 @@ from stowplan_autoscaling.cluster.errors import ApiError
 from stowplan_autoscaling.cluster.objects.conditions import condition_of
 from stowplan_autoscaling.cluster.objects.quota import ResourceQuotaStatus
 from stowplan_autoscaling.cluster.pods import RUNNING, ClusterPod
-from stowplan_autoscaling.inputs.storage import STORAGE_KINDS
+from stowplan_autoscaling.inputs.storage.objects import STORAGE_KINDS
 from stowplan_autoscaling.kernel import whole_seconds
-from stowplan_autoscaling.loading.checks.autoscalers import autoscaler_of, scaled_object_of
-from stowplan_autoscaling.loading.dumps import ages_of
+from stowplan_autoscaling.loading.dumps.resuming import ages_of
 from stowplan_autoscaling.loading.typed import OWN_READERS, typed_object
+from stowplan_autoscaling.loading.workloads.autoscalers import autoscaler_of, scaled_object_of
 from stowplan_scheduler.objects import Namespace, ObjectMeta, controller_of
 from stowplan_scheduler.resources import CPU
 from stowplan_scheduler.timestamps import format_time, parse_time

@@ -10,8 +10,8 @@ from typing import TYPE_CHECKING
 from msgspec.structs import replace
 
 from stowplan_autoscaling.kernel import SECOND
-from stowplan_autoscaling.loading.job_arrivals import RUSH_SECONDS, repeats
-from stowplan_autoscaling.loading.job_groups import placeholder_groups
+from stowplan_autoscaling.loading.demand.job_arrivals import RUSH_SECONDS, repeats
+from stowplan_autoscaling.loading.queries.job_groups import placeholder_groups
 from stowplan_autoscaling.results.levels import rounded
 from stowplan_autoscaling.results.outages import RESTART
 from stowplan_autoscaling.results.report import WorkloadHarm

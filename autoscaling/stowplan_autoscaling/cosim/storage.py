@@ -7,7 +7,7 @@ from typing import TYPE_CHECKING
 from stowplan_autoscaling.cluster.kubelet.delays import Delay, log_normal
 from stowplan_autoscaling.cluster.storage import AttachDetachController, AttachLimits, ClaimLives, VolumeController
 from stowplan_autoscaling.kernel import SECOND
-from stowplan_autoscaling.loading.storage import zones_of
+from stowplan_autoscaling.loading.preparing.storage import zones_of
 from stowplan_autoscaling.supply.pools import POOL_LABEL
 
 if TYPE_CHECKING:

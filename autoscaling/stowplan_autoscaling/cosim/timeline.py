@@ -8,11 +8,11 @@ from typing import TYPE_CHECKING, Any
 from msgspec.structs import replace
 
 from stowplan_autoscaling.inputs.keys import Key
-from stowplan_autoscaling.loading.applying import RESTARTED_AT
-from stowplan_autoscaling.loading.checks.autoscalers import autoscaler_of
+from stowplan_autoscaling.loading.admission.applying import RESTARTED_AT
+from stowplan_autoscaling.loading.demand.timeline import HPA
 from stowplan_autoscaling.loading.owners import target_of
-from stowplan_autoscaling.loading.timeline import HPA
 from stowplan_autoscaling.loading.typed import typed_object
+from stowplan_autoscaling.loading.workloads.autoscalers import autoscaler_of
 from stowplan_autoscaling.spec.timeline import LoseNode, Rollout, RunPod, Scale
 from stowplan_autoscaling.supply.pools import SPOT
 from stowplan_scheduler.timestamps import format_time

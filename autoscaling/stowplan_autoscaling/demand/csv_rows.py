@@ -17,9 +17,15 @@ from dataclasses import dataclass
 from itertools import pairwise
 from typing import Final, NamedTuple
 
-from stowplan_autoscaling.inputs.amounts import PLAIN_NUMBER, is_missing, parse_amount, period_hours, size_factor
 from stowplan_autoscaling.inputs.errors import InputError, shown
-from stowplan_autoscaling.inputs.table import Table, column_key
+from stowplan_autoscaling.inputs.formats.amounts import (
+    PLAIN_NUMBER,
+    is_missing,
+    parse_amount,
+    period_hours,
+    size_factor,
+)
+from stowplan_autoscaling.inputs.formats.table import Table, column_key
 
 from .stamps import is_time, parse_time, stamp_of, times_of
 

@@ -12,8 +12,8 @@ from typing import Any
 import msgspec
 
 from stowplan_autoscaling.inputs.errors import InputError, shown
-from stowplan_autoscaling.inputs.json_reader import json_documents
-from stowplan_autoscaling.inputs.table import Row, Table
+from stowplan_autoscaling.inputs.formats.json_reader import json_documents
+from stowplan_autoscaling.inputs.formats.table import Row, Table
 
 from .csv_rows import listed
 

@@ -20,10 +20,10 @@ from typing import BinaryIO, Final, Literal
 import numpy as np
 from numpy.typing import NDArray
 
-from stowplan_autoscaling.inputs.amounts import DecimalMark
 from stowplan_autoscaling.inputs.errors import FieldError, InputError, shown
-from stowplan_autoscaling.inputs.sources import MAX_CSV_BYTES, Progress, open_source
-from stowplan_autoscaling.inputs.table import Table, read_table
+from stowplan_autoscaling.inputs.formats.amounts import DecimalMark
+from stowplan_autoscaling.inputs.formats.sources import MAX_CSV_BYTES, Progress, open_source
+from stowplan_autoscaling.inputs.formats.table import Table, read_table
 
 from .arrivals import Arrivals
 from .checks import above, at_least

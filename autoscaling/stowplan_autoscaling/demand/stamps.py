@@ -9,9 +9,9 @@ from datetime import UTC, datetime, timedelta, timezone
 from decimal import Decimal
 from typing import Final
 
-from stowplan_autoscaling.inputs.amounts import period_hours
 from stowplan_autoscaling.inputs.errors import InputError, shown
-from stowplan_autoscaling.inputs.table import Table, column_key
+from stowplan_autoscaling.inputs.formats.amounts import period_hours
+from stowplan_autoscaling.inputs.formats.table import Table, column_key
 
 NANO: Final = 10**9
 _EPOCH: Final = datetime(1970, 1, 1, tzinfo=UTC)

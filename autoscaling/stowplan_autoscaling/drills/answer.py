@@ -9,24 +9,14 @@ from typing import Final, NamedTuple
 
 from msgspec.structs import replace
 
-from stowplan_autoscaling.answers.blocks import (
-    Answer,
-    Block,
-    Cell,
-    Column,
-    FindingList,
-    Listing,
-    Paragraph,
-    Table,
-    Tone,
-)
-from stowplan_autoscaling.answers.clauses import sentence
-from stowplan_autoscaling.answers.durations import seconds
 from stowplan_autoscaling.ecosystem.real_names import RealNames
+from stowplan_autoscaling.experiment.amounts import counted
 from stowplan_autoscaling.experiment.judging.fault_rules import SEVERITY
-from stowplan_autoscaling.experiment.wording import counted
 from stowplan_autoscaling.experiment.wording.harm_cards import gap_card
 from stowplan_autoscaling.spec.option_terms import WRITTEN_NAME
+from stowplan_autoscaling.text.blocks import Answer, Block, Cell, Column, FindingList, Listing, Paragraph, Table, Tone
+from stowplan_autoscaling.text.clauses import sentence
+from stowplan_autoscaling.text.durations import seconds
 
 from .cards import harm_cards, small_findings
 from .headline import headline

@@ -10,7 +10,7 @@ from typing import Any, Final, NamedTuple
 
 import msgspec
 
-from stowplan_autoscaling.experiment.coverage import report_of
+from stowplan_autoscaling.experiment.confidence.coverage import report_of
 from stowplan_autoscaling.experiment.edit_effect import RunState, effect_on
 from stowplan_autoscaling.experiment.judging.fault_rules import status_of
 from stowplan_autoscaling.inputs.errors import InputError

@@ -7,16 +7,16 @@ from collections.abc import Sequence
 from dataclasses import replace
 from typing import Final
 
-from stowplan_autoscaling.answers.blocks import FindingCard, LabelledLine
-from stowplan_autoscaling.answers.clauses import sentence
+from stowplan_autoscaling.experiment.amounts import counted, money
 from stowplan_autoscaling.experiment.judging.fault_rules import SEVERITY
-from stowplan_autoscaling.experiment.wording import counted, money
 from stowplan_autoscaling.experiment.wording.finding_cards import finding_card, untried_line
 from stowplan_autoscaling.results.findings.causes.traits import Trait
 from stowplan_autoscaling.results.findings.templates import named
 from stowplan_autoscaling.results.findings.wording import has_trait
 from stowplan_autoscaling.results.report import Finding
 from stowplan_autoscaling.spec.errors import some_of
+from stowplan_autoscaling.text.blocks import FindingCard, LabelledLine
+from stowplan_autoscaling.text.clauses import sentence
 
 from .result import DrillReport, DrillResult, Fix
 

@@ -12,7 +12,7 @@ from stowplan_autoscaling.edits.candidate import candidate_patches
 from stowplan_autoscaling.edits.origins import Origins
 from stowplan_autoscaling.edits.remedy import Problem, Shortage
 from stowplan_autoscaling.inputs.needs import ONE_POD, Need
-from stowplan_autoscaling.loading.needs import manager_of
+from stowplan_autoscaling.loading.preparing.needs import manager_of
 from stowplan_autoscaling.results.findings.causes.traits import Trait
 from stowplan_autoscaling.results.findings.edits import by_advice, remedies
 from stowplan_autoscaling.results.findings.wording import edit_wording, has_trait, usual_fix

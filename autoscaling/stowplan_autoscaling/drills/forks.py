@@ -16,9 +16,9 @@ from multiprocessing.connection import Pipe, wait
 from pathlib import Path
 from typing import TYPE_CHECKING, Final, NamedTuple, NoReturn
 
-from stowplan_autoscaling.experiment.cell import Cell, CellResult, folder_of, run_cell
-from stowplan_autoscaling.experiment.executor import Done, Listener, Load, WorkerLostError
-from stowplan_autoscaling.experiment.local import POLL
+from stowplan_autoscaling.experiment.executors.cell import Cell, CellResult, folder_of, run_cell
+from stowplan_autoscaling.experiment.executors.executor import Done, Listener, Load, WorkerLostError
+from stowplan_autoscaling.experiment.executors.local import POLL
 
 if TYPE_CHECKING:
     from multiprocessing.connection import Connection

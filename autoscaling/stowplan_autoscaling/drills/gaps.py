@@ -8,25 +8,24 @@ from typing import TYPE_CHECKING, Final
 
 from msgspec.structs import replace
 
-from stowplan_autoscaling.experiment.coverage import unreplayed
+from stowplan_autoscaling.experiment.confidence.coverage import unreplayed
 from stowplan_autoscaling.experiment.judging.fault_rules import is_redundant
-from stowplan_autoscaling.experiment.unplaced import unplaced_gap
 from stowplan_autoscaling.inputs import frozen as reasons
 from stowplan_autoscaling.inputs.keys import JOBS, REPLICATED, Key
 from stowplan_autoscaling.inputs.needs import MIN_READY, ONE_POD
-from stowplan_autoscaling.loading.kinds import WEBHOOK_KINDS
-from stowplan_autoscaling.loading.needs import manager_of
-from stowplan_autoscaling.loading.operators import OPERATORS
+from stowplan_autoscaling.loading.dumps.operators import OPERATORS
 from stowplan_autoscaling.loading.owners import at, is_selected_by
+from stowplan_autoscaling.loading.preparing.needs import manager_of
+from stowplan_autoscaling.loading.schema.kinds import WEBHOOK_KINDS
 from stowplan_autoscaling.results.findings.causes.traits import Trait
 from stowplan_autoscaling.results.findings.wording import shortage_has
 from stowplan_autoscaling.results.notes import Note, note
 from stowplan_autoscaling.results.report import NodeShare, Recovery, WorkloadHarm
 from stowplan_autoscaling.spec.errors import some_of
-from stowplan_autoscaling.spec.gaps import EVERY_WORKLOAD, NODES, applies, new_gap
+from stowplan_autoscaling.spec.gaps import EVERY_WORKLOAD, NODES, applies, new_gap, unplaced_gap
 from stowplan_autoscaling.spec.option_terms import terms_of
 from stowplan_autoscaling.spec.recording import Gap, RecordingSpec
-from stowplan_autoscaling.terms import Term
+from stowplan_autoscaling.text.terms import Term
 
 if TYPE_CHECKING:
     from stowplan_autoscaling.loading.load import LoadedSimulation

@@ -5,13 +5,14 @@ from __future__ import annotations
 from collections.abc import Collection, Sequence
 from typing import Final
 
-from stowplan_autoscaling.answers.clauses import sentence
+from stowplan_autoscaling.experiment.amounts import counted
 from stowplan_autoscaling.experiment.judging.fault_rules import SEVERITY
-from stowplan_autoscaling.experiment.wording import counted, seconds
 from stowplan_autoscaling.results.findings.causes.traits import Trait
 from stowplan_autoscaling.results.findings.wording import has_trait
 from stowplan_autoscaling.results.report import WorkloadHarm
 from stowplan_autoscaling.spec.errors import some_of
+from stowplan_autoscaling.text.clauses import sentence
+from stowplan_autoscaling.text.durations import seconds
 
 from .result import DRAIN, DrillReport, DrillResult, worsened
 from .wording import short_names, short_target

@@ -5,10 +5,10 @@ from __future__ import annotations
 from collections.abc import Sequence
 from typing import TYPE_CHECKING
 
-from stowplan_autoscaling.changes.effects import Changes
+from stowplan_autoscaling.diff.effects import Changes
 from stowplan_autoscaling.loading.changed_fields import SCHEDULER, workload_of
 from stowplan_autoscaling.loading.owners import Owners, template_of
-from stowplan_autoscaling.loading.schedulers import scheduler_name
+from stowplan_autoscaling.loading.schedulers.assigning import scheduler_name
 from stowplan_autoscaling.results.coverage import GapReport
 
 from .result import DrillResult

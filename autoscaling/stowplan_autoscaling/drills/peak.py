@@ -12,12 +12,12 @@ from stowplan_autoscaling.ecosystem.clouds import cloud_of
 from stowplan_autoscaling.edits.origins import Origins
 from stowplan_autoscaling.inputs.decode import without_nulls
 from stowplan_autoscaling.kernel import MINUTE, SECOND
-from stowplan_autoscaling.loading.job_arrivals import under_way
-from stowplan_autoscaling.loading.job_groups import runs_by_group
-from stowplan_autoscaling.loading.loads import Clock, load_of
+from stowplan_autoscaling.loading.demand.job_arrivals import under_way
+from stowplan_autoscaling.loading.demand.loads import Clock, load_of
+from stowplan_autoscaling.loading.dumps.rebuilding import replicas_of
 from stowplan_autoscaling.loading.manifests import Files, Manifest
 from stowplan_autoscaling.loading.owners import at, put, target_of
-from stowplan_autoscaling.loading.rebuilding import replicas_of
+from stowplan_autoscaling.loading.queries.job_groups import runs_by_group
 from stowplan_autoscaling.spec.demand import Demand, Series
 from stowplan_autoscaling.spec.merging import merged
 from stowplan_autoscaling.spec.simulation import SimulationSpec

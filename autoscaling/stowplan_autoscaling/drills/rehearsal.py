@@ -8,9 +8,9 @@ from typing import Any, Final, NamedTuple
 
 import msgspec
 
-from stowplan_autoscaling.changes.effects import changes_between
+from stowplan_autoscaling.diff.effects import changes_between
 from stowplan_autoscaling.edits.origins import Origins, rollouts_of
-from stowplan_autoscaling.experiment.coverage import report_of
+from stowplan_autoscaling.experiment.confidence.coverage import report_of
 from stowplan_autoscaling.experiment.judging.fault_rules import SEVERITY
 from stowplan_autoscaling.inputs.errors import InputError, shown
 from stowplan_autoscaling.inputs.keys import Key

@@ -14,12 +14,12 @@ from pathlib import Path
 from typing import TYPE_CHECKING, Any, Final, NamedTuple
 
 from stowplan_autoscaling.cosim.run import SettledDrill
-from stowplan_autoscaling.experiment.cell import COMPLETE, FAILED, Cell
 from stowplan_autoscaling.experiment.comparison import RUNS_FOLDER
-from stowplan_autoscaling.experiment.executor import Done, Executor, Silent, WorkerLostError
-from stowplan_autoscaling.experiment.local import LocalExecutor
-from stowplan_autoscaling.experiment.runner import InProcess, Progress, RunFailedError, Runner
-from stowplan_autoscaling.inputs.yaml_writer import dumped
+from stowplan_autoscaling.experiment.executors.cell import COMPLETE, FAILED, Cell
+from stowplan_autoscaling.experiment.executors.executor import Done, Executor, Silent, WorkerLostError
+from stowplan_autoscaling.experiment.executors.local import LocalExecutor
+from stowplan_autoscaling.experiment.executors.runner import InProcess, Progress, RunFailedError, Runner
+from stowplan_autoscaling.inputs.formats.yaml_writer import dumped
 from stowplan_autoscaling.loading.drill_faults import with_fault
 from stowplan_autoscaling.loading.load import LoadedSimulation, load_simulation
 from stowplan_autoscaling.results import UnfinishedError, read_summary

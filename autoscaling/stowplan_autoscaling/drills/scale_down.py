@@ -6,9 +6,9 @@ from collections import Counter
 from collections.abc import Sequence
 from typing import TYPE_CHECKING, Final
 
-from stowplan_autoscaling.loading.checks.pool_use import pod_of
+from stowplan_autoscaling.loading.dumps.rebuilding import replicas_of
 from stowplan_autoscaling.loading.owners import at, template_of
-from stowplan_autoscaling.loading.rebuilding import replicas_of
+from stowplan_autoscaling.loading.workloads.pool_use import pod_of
 from stowplan_scheduler.resources import pod_requests
 
 if TYPE_CHECKING:

@@ -4,12 +4,13 @@ from __future__ import annotations
 
 from collections.abc import Iterator, Mapping, Sequence
 
-from stowplan_autoscaling.experiment.wording import counted, money, seconds
+from stowplan_autoscaling.experiment.amounts import counted, money
 from stowplan_autoscaling.inputs.needs import Need
 from stowplan_autoscaling.results.notes import Note, note
 from stowplan_autoscaling.results.report import Recovery
 from stowplan_autoscaling.spec.errors import some_of
-from stowplan_autoscaling.terms import Term
+from stowplan_autoscaling.text.durations import seconds
+from stowplan_autoscaling.text.terms import Term
 
 from .result import DRAIN, DrillResult
 

@@ -57,7 +57,7 @@ ISTIO: Final = Injector(
     is_mesh=True,
     skips_host_network=True,
 )
-"""Its switches have rules of their own, which loading/injection.py follows."""
+"""Its switches have rules of their own, which loading/admission/injection.py follows."""
 
 INJECTORS: Final = (
     ISTIO,

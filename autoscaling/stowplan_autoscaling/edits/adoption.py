@@ -18,8 +18,8 @@ from pathlib import Path
 from typing import Any, Final
 
 from stowplan_autoscaling.inputs.errors import InputError
+from stowplan_autoscaling.inputs.formats.yaml_writer import dumped
 from stowplan_autoscaling.inputs.keys import Key
-from stowplan_autoscaling.inputs.yaml_writer import dumped
 from stowplan_autoscaling.loading.changed_fields import is_lower
 from stowplan_autoscaling.loading.owners import at
 

@@ -9,13 +9,13 @@ from collections.abc import Iterable, Sequence
 from textwrap import wrap
 from typing import Any, Final, NamedTuple
 
+from stowplan_autoscaling.inputs.formats.yaml_writer import dumped
 from stowplan_autoscaling.inputs.keys import Key
-from stowplan_autoscaling.inputs.yaml_writer import dumped
 from stowplan_autoscaling.loading.changed_fields import SCHEDULER
-from stowplan_autoscaling.loading.managers import place_to_edit
 from stowplan_autoscaling.loading.manifests import Manifest
 from stowplan_autoscaling.loading.pools.group_objects import is_group_object
-from stowplan_autoscaling.one_line import one_line
+from stowplan_autoscaling.loading.workloads.managers import place_to_edit
+from stowplan_autoscaling.text.one_line import one_line
 from stowplan_scheduler.config.schema import API_VERSION, CONFIGURATION_KIND
 
 from .edit import Identity, Object, ObjectEdit, written_key

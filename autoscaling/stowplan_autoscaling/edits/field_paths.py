@@ -7,7 +7,7 @@ from collections.abc import Sequence
 from typing import Any, Final
 
 from stowplan_autoscaling.inputs.errors import AbsentError, FieldError, InputError, shown
-from stowplan_autoscaling.inputs.yaml_reader import read_yaml
+from stowplan_autoscaling.inputs.formats.yaml_reader import read_yaml
 from stowplan_autoscaling.loading.owners import at
 from stowplan_autoscaling.spec.errors import near
 

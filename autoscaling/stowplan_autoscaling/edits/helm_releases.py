@@ -11,8 +11,8 @@ import msgspec
 
 from stowplan_autoscaling.inputs.errors import InputError
 from stowplan_autoscaling.inputs.keys import Key
-from stowplan_autoscaling.loading.managers import APPLICATION, HELM, HELM_RELEASE, managers_of
 from stowplan_autoscaling.loading.owners import at, entries, template_in
+from stowplan_autoscaling.loading.workloads.managers import APPLICATION, HELM, HELM_RELEASE, managers_of
 
 from .edit import Object, written_key
 

@@ -9,11 +9,11 @@ from typing import TYPE_CHECKING
 from stowplan_autoscaling.ecosystem.real_names import converted_among
 from stowplan_autoscaling.inputs.converters.converter import TWIN_SUFFIX
 from stowplan_autoscaling.inputs.keys import CONVERTED, Key
-from stowplan_autoscaling.loading.checks.autoscalers import scaled_object_of
-from stowplan_autoscaling.loading.converting import referenced
+from stowplan_autoscaling.loading.dumps.converting import referenced
 from stowplan_autoscaling.loading.manifests import Manifest
 from stowplan_autoscaling.loading.owners import target_of
 from stowplan_autoscaling.loading.pools.group_objects import editable_groups, edited_group_objects
+from stowplan_autoscaling.loading.workloads.autoscalers import scaled_object_of
 
 from .edit import Object, written_key
 

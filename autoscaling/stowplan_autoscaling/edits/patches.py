@@ -9,8 +9,8 @@ from typing import Any, Literal, NamedTuple
 
 from stowplan_autoscaling.inputs.leaves import by_name
 from stowplan_autoscaling.inputs.shapes import Keep
-from stowplan_autoscaling.loading.kinds import kind_of
-from stowplan_autoscaling.loading.showing import rule_at
+from stowplan_autoscaling.loading.schema.kinds import kind_of
+from stowplan_autoscaling.loading.schema.showing import rule_at
 
 from .edit import Object
 from .fields import fields_of, label_of, with_field

@@ -14,10 +14,10 @@ from stowplan_autoscaling.inputs.errors import InputError
 from stowplan_autoscaling.inputs.keys import Key
 from stowplan_autoscaling.inputs.shapes import Keep
 from stowplan_autoscaling.loading.changed_fields import SCHEDULER, changed_fields, is_lower
-from stowplan_autoscaling.loading.kinds import kind_of
 from stowplan_autoscaling.loading.owners import at
 from stowplan_autoscaling.loading.pools.group_objects import is_group_object, is_new_group
-from stowplan_autoscaling.loading.showing import rule_at
+from stowplan_autoscaling.loading.schema.kinds import kind_of
+from stowplan_autoscaling.loading.schema.showing import rule_at
 
 from .edit import Object, ObjectEdit
 from .fields import FieldEdit, fields_of, with_field

@@ -11,10 +11,10 @@ from typing import Any, NamedTuple
 
 import yaml
 
-from stowplan_autoscaling.inputs.encoding import to_utf8
 from stowplan_autoscaling.inputs.errors import InputError
-from stowplan_autoscaling.inputs.yaml_reader import read_yaml
-from stowplan_autoscaling.inputs.yaml_writer import dumped
+from stowplan_autoscaling.inputs.formats.encoding import to_utf8
+from stowplan_autoscaling.inputs.formats.yaml_reader import read_yaml
+from stowplan_autoscaling.inputs.formats.yaml_writer import dumped
 
 from .yaml_scalars import inline, root_of
 

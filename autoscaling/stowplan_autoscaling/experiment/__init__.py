@@ -11,29 +11,31 @@ from typing import TYPE_CHECKING
 from stowplan_autoscaling.lazy import lazy_exports
 
 if TYPE_CHECKING:
-    from .assembling import report_of
-    from .cell import Cell, CellResult
+    from .aggregation.assembling import report_of
     from .comparing import Failures, compare
     from .comparison import ComparisonReport, read_comparison
-    from .dask import DaskExecutor
-    from .directory import claim
-    from .executor import Done, Executor, ExecutorError, Listener, WorkerLostError
-    from .local import LocalExecutor
+    from .executors.cell import Cell, CellResult
+    from .executors.dask import DaskExecutor
+    from .executors.executor import Done, Executor, ExecutorError, Listener, WorkerLostError
+    from .executors.local import LocalExecutor
     from .plan import Plan, plan_of
-    from .writing import write_comparison
+    from .storage.directory import claim
+    from .storage.writing import write_comparison
 else:
     __getattr__ = lazy_exports(
         __name__,
-        assembling="report_of",
-        writing="write_comparison",
-        cell="Cell CellResult",
-        comparison="ComparisonReport read_comparison",
-        dask="DaskExecutor",
-        directory="claim",
-        executor="Done Executor ExecutorError Listener WorkerLostError",
-        local="LocalExecutor",
-        plan="Plan plan_of",
-        comparing="Failures compare",
+        {
+            "aggregation.assembling": "report_of",
+            "storage.writing": "write_comparison",
+            "executors.cell": "Cell CellResult",
+            "comparison": "ComparisonReport read_comparison",
+            "executors.dask": "DaskExecutor",
+            "storage.directory": "claim",
+            "executors.executor": "Done Executor ExecutorError Listener WorkerLostError",
+            "executors.local": "LocalExecutor",
+            "plan": "Plan plan_of",
+            "comparing": "Failures compare",
+        },
     )
 
 __all__ = [

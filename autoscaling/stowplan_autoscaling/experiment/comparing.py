@@ -9,22 +9,22 @@ from pathlib import Path
 
 from stowplan_autoscaling.spec.errors import some_of
 
-from .assembling import report_of
-from .backtest import backtest_of
-from .cell import COMPLETE, FAILED, Cell, folder_of
+from .aggregation.assembling import report_of
+from .amounts import counted
 from .comparison import COMPARISON_FILE, ComparisonReport, Ruling
-from .directory import claimed
-from .executor import Executor, Listener, Silent
-from .fix_patches import write_fix_patches
-from .local import LocalExecutor
+from .confidence.backtest import backtest_of
+from .executors.cell import COMPLETE, FAILED, Cell, folder_of
+from .executors.executor import Executor, Listener, Silent
+from .executors.local import LocalExecutor
+from .executors.runner import Progress, Runner
+from .fixes.patches import write_fix_patches
 from .measuring import Measures
 from .plan import BACKTEST, Plan
 from .release_runs import ProfileChecks
-from .runner import Progress, Runner
-from .wording import counted
+from .storage.directory import claimed
+from .storage.writing import write_comparison
 from .wording.parts import poor_replay
 from .wording.provisional import first_figures
-from .writing import write_comparison
 
 
 class Failures(Exception):  # noqa: N818 - some runs failed, the rest is there

@@ -12,8 +12,8 @@ from typing import TYPE_CHECKING, Final
 import msgspec
 
 from stowplan_autoscaling.inputs.keys import REPLICATED, Key
-from stowplan_autoscaling.loading.checks.autoscalers import autoscaler_of, scaled_object_of
-from stowplan_autoscaling.loading.placeholders import placeholders_of
+from stowplan_autoscaling.loading.queries.placeholders import placeholders_of
+from stowplan_autoscaling.loading.workloads.autoscalers import autoscaler_of, scaled_object_of
 from stowplan_autoscaling.results.folder import replace_file
 from stowplan_autoscaling.results.levels import rounded
 from stowplan_autoscaling.results.node_map import MapNode
@@ -21,19 +21,19 @@ from stowplan_autoscaling.results.records import MEASURES_FILE
 from stowplan_autoscaling.results.report import Finding, ReportPart, RunReport, report_bytes
 from stowplan_autoscaling.results.transition import Transition
 
-from .elasticity import elasticity_of_run, node_flapping, node_lives, replica_flapping
-from .footprints import Footprint, footprints
-from .job_metrics import gpu_metrics, job_metrics
+from .measures.elasticity import elasticity_of_run, node_flapping, node_lives, replica_flapping
+from .measures.footprints import Footprint, footprints
+from .measures.job_metrics import gpu_metrics, job_metrics
+from .measures.pending import Wait, wait_quantile
+from .measures.pods import PARTS, Pods, read_pods
+from .measures.pool_use import PoolUse, pool_uses
+from .measures.run_maps import namespace_costs, nodes_of_run
+from .measures.run_tables import Held, number, read_rows
+from .measures.service_trends import lagging_workers, usual_latencies
+from .measures.shortfalls import Grid, read_shortages
+from .measures.workload_metrics import never_created, workload_metrics
 from .monthly.transition import transition_of
 from .monthly.unused_commitments import unused_commitment
-from .pending import Wait, wait_quantile
-from .pods import PARTS, Pods, read_pods
-from .pricing.pool_use import PoolUse, pool_uses
-from .run_maps import namespace_costs, nodes_of_run
-from .run_tables import Held, number, read_rows
-from .service_trends import lagging_workers, usual_latencies
-from .shortfalls import Grid, read_shortages
-from .workload_metrics import never_created, workload_metrics
 
 if TYPE_CHECKING:
     from stowplan_autoscaling.loading.load import LoadedSimulation

@@ -10,8 +10,9 @@ from typing import TYPE_CHECKING, Final, Literal
 from stowplan_autoscaling.extenders import ExtenderFunction
 from stowplan_autoscaling.inputs.errors import InputError, shown
 from stowplan_autoscaling.inputs.keys import JOBS, LONG_RUNNING, REPLICATED, Key
+from stowplan_autoscaling.loading.demand.timeline import as_recorded
 from stowplan_autoscaling.loading.load import LoadedSimulation, SimulationFile, load_simulation
-from stowplan_autoscaling.loading.timeline import as_recorded
+from stowplan_autoscaling.loading.queries.labels import label_keys
 from stowplan_autoscaling.results.node_map import AskedObjects
 from stowplan_autoscaling.spec.candidates import Candidate, Goal
 from stowplan_autoscaling.spec.errors import near, some_of
@@ -19,17 +20,16 @@ from stowplan_autoscaling.spec.measures import CURRENCY, PER_WORKLOAD, split_met
 from stowplan_autoscaling.spec.option_terms import is_from_options
 from stowplan_autoscaling.spec.simulation import MAX_SEED
 
-from .allocation import label_keys
 from .asked_objects import asked_objects
-from .cell import Cell
+from .executors.cell import Cell
 from .judging.outcomes import outcome_goals
-from .workload_metrics import member_names
+from .measures.workload_metrics import member_names
 
 if TYPE_CHECKING:
     from stowplan_autoscaling.loading.manifests import Manifest
     from stowplan_scheduler.framework.handle import PluginFactory
 
-    from .rollout_check import RolloutFindings
+    from .checks.rollout import RolloutFindings
     from .small_run.scope import SmallRun
 
 MAX_RUNS: Final = 10_000

@@ -11,22 +11,22 @@ from hashlib import sha256
 from pathlib import Path
 from typing import TYPE_CHECKING, Final, NamedTuple
 
-from stowplan_autoscaling.changes.scheduling import SchedulingChange, scheduling_change
+from stowplan_autoscaling.diff.scheduling import SchedulingChange, scheduling_change
 from stowplan_autoscaling.results.records import TABLES, PodRecord
 from stowplan_scheduler import __version__
 
-from .cell import COMPLETE, FAILED, Cell, folder_of
-from .executor import Silent
+from .executors.cell import COMPLETE, FAILED, Cell, folder_of
+from .executors.executor import Silent
+from .executors.release_cell import stored_releases
+from .executors.runner import Progress, RunFailedError, Runner
 from .judging.releases import Rehearsal
-from .release_cell import stored_releases
-from .run_tables import read_rows
-from .runner import Progress, RunFailedError, Runner
+from .measures.run_tables import read_rows
 
 if TYPE_CHECKING:
     from stowplan_autoscaling.loading.load import LoadedSimulation
     from stowplan_autoscaling.results.releases import Obstacle, ReleaseRun
 
-    from .executor import Executor, Listener
+    from .executors.executor import Executor, Listener
     from .measuring import Measures
     from .plan import Plan, ReleaseRehearsals
 

@@ -22,8 +22,8 @@ from stowplan_autoscaling.loading.pools.group_objects import is_group_object
 from stowplan_autoscaling.results import FolderSink, RunReport
 from stowplan_autoscaling.spec.merging import merged
 
-from .assembling import report_of
-from .cell import Cell
+from .aggregation.assembling import report_of
+from .executors.cell import Cell
 from .judging.outcomes import outcome_goals
 from .measuring import Measures, measure
 

@@ -11,8 +11,8 @@ from typing import TYPE_CHECKING
 import msgspec
 
 from stowplan_autoscaling.ecosystem.clouds import is_serverless
-from stowplan_autoscaling.inputs.amounts import HOURS_PER_MONTH
-from stowplan_autoscaling.loading.checks.known import labels_of_node
+from stowplan_autoscaling.inputs.formats.amounts import HOURS_PER_MONTH
+from stowplan_autoscaling.loading.known import labels_of_node
 from stowplan_autoscaling.results import UnfinishedError
 from stowplan_autoscaling.results.findings.causes.traits import Trait
 from stowplan_autoscaling.results.findings.wording import has_trait
@@ -21,15 +21,15 @@ from stowplan_autoscaling.results.node_map import read_node_map
 from stowplan_autoscaling.results.survey import read_survey, read_symptoms, summed, surveyed_pools
 from stowplan_scheduler import __version__
 
-from .assembling import report_of
+from .aggregation.assembling import report_of
+from .amounts import counted, money
 from .comparison import ComparisonReport, Scope
+from .executors.runner import RunFailedError
 from .measuring import SCHEMA, Measures
 from .pricing.placement import Placement
 from .pricing.recorded import RecordedCluster
-from .recorded_costs import Capacity, RecordedCosts
-from .runner import RunFailedError
+from .today.recorded_costs import Capacity, RecordedCosts
 from .today.short_run import Suspects, as_prediction
-from .wording import counted, money
 
 if TYPE_CHECKING:
     from stowplan_autoscaling.loading.load import LoadedSimulation

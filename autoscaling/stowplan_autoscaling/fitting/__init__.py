@@ -18,10 +18,12 @@ if TYPE_CHECKING:
 else:
     __getattr__ = lazy_exports(
         __name__,
-        directory="claim_directory write_directory",
-        history="History Series Signal",
-        simulation="Change Settings fit",
-        snapshot="read_objects",
+        {
+            "directory": "claim_directory write_directory",
+            "history": "History Series Signal",
+            "simulation": "Change Settings fit",
+            "snapshot": "read_objects",
+        },
     )
 
 __all__ = [

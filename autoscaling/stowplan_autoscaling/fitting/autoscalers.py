@@ -27,8 +27,8 @@ from stowplan_autoscaling.keda import ExternalTrigger, check_scaled_object, deco
 
 from .history import History, Series, Signal, bridged, on_grid
 from .output import Output
-from .queue_causes import Cause
-from .queues import FittedQueue, RecordedQueues, UnfittedError
+from .queues.brokers import Cause
+from .queues.series import FittedQueue, RecordedQueues, UnfittedError
 from .snapshot import Object, controller_key, dig, key_of, target_key
 from .workloads import Workload
 

@@ -10,8 +10,8 @@ from typing import Final
 
 from stowplan_autoscaling.inputs.keys import Key
 from stowplan_autoscaling.inputs.scaler_metrics import METRIC_KIND, QUEUE_ARRIVALS, QUEUE_BACKLOG, annotation
+from stowplan_autoscaling.loading.checks.run_times import RUN_TIME
 from stowplan_autoscaling.loading.queue_workers import MAX_WAIT
-from stowplan_autoscaling.loading.run_times import RUN_TIME
 
 from .snapshot import Object, dig, key_of
 

@@ -6,9 +6,9 @@ from collections.abc import Mapping
 from pathlib import Path
 from typing import Final
 
-from stowplan_autoscaling.experiment.directory import claimed
-from stowplan_autoscaling.inputs.atomic import replacing
+from stowplan_autoscaling.experiment.storage.directory import claimed
 from stowplan_autoscaling.inputs.errors import InputError
+from stowplan_autoscaling.inputs.formats.atomic import replacing
 
 from .output import DATA
 

@@ -15,21 +15,21 @@ import numpy as np
 
 from stowplan_autoscaling.cosim.diagnosis.snapshot_map import snapshot_map
 from stowplan_autoscaling.cosim.diagnosis.survey import started_cluster
-from stowplan_autoscaling.experiment.pool_sizes import pool_sizes
 from stowplan_autoscaling.experiment.today.detectors import dump_findings
+from stowplan_autoscaling.experiment.today.pool_sizes import pool_sizes
 from stowplan_autoscaling.experiment.today.started import read_cluster
 from stowplan_autoscaling.inputs.config_maps import HPA_SYNC_PERIOD
 from stowplan_autoscaling.inputs.errors import InputError
+from stowplan_autoscaling.inputs.formats.yaml_writer import dumped
 from stowplan_autoscaling.inputs.keys import LONG_RUNNING, Key
-from stowplan_autoscaling.inputs.yaml_writer import dumped
-from stowplan_autoscaling.loading.dump_time import taken_at
-from stowplan_autoscaling.loading.kinds import is_event
+from stowplan_autoscaling.loading.demand.recording import COST, NODES, SECONDS
+from stowplan_autoscaling.loading.dumps.rebuilding import LACKING
+from stowplan_autoscaling.loading.dumps.taken_at import taken_at
 from stowplan_autoscaling.loading.load import LoadedSimulation, load_simulation
 from stowplan_autoscaling.loading.manager_flags import manager_settings
-from stowplan_autoscaling.loading.pools.objects import is_pool_kind
-from stowplan_autoscaling.loading.rebuilding import LACKING
-from stowplan_autoscaling.loading.recording import COST, NODES, SECONDS
-from stowplan_autoscaling.loading.running_schedulers import snapshot_data
+from stowplan_autoscaling.loading.pool_objects import is_pool_kind
+from stowplan_autoscaling.loading.schedulers.running import snapshot_data
+from stowplan_autoscaling.loading.schema.kinds import is_event
 from stowplan_autoscaling.results.node_map import NODE_MAP_FILE
 from stowplan_autoscaling.results.quotes import MESSAGES_FILE
 from stowplan_autoscaling.results.survey import POOL_SIZES_FILE, STARTED_FILE, SURVEY_FILE, SYMPTOMS_FILE
@@ -39,49 +39,49 @@ from stowplan_autoscaling.spec.recording import Gap
 from stowplan_autoscaling.spec.simulation import API_VERSION, KIND
 from stowplan_autoscaling.spec.values import parse_duration
 from stowplan_autoscaling.supply.pools import INSTANCE_TYPE_LABEL
-from stowplan_autoscaling.terms import simulation_terms
+from stowplan_autoscaling.text.terms import simulation_terms
 
 from .autoscalers import add_metrics, fit_scalers
-from .clock import PRESENT_LOAD_SECONDS as PRESENT_LOAD_SECONDS  # noqa: PLC0414 - programs import it from here
-from .clock import clock_spec
 from .cluster_version import cluster_version
 from .descriptions import Descriptions, with_descriptions
 from .directory import CURRENT as CURRENT  # noqa: PLC0414 - programs import it from here
 from .directory import HEADER, SIMULATION_FILE, write_files
 from .directory import PROPOSED as PROPOSED  # noqa: PLC0414
-from .edits import edits, todays_replicas
-from .empty_pools import check_pools_known, rebuilt_nodes, sample_nodes
 from .events.messages import messages_of
 from .history import Floats, History, held
-from .incidents import incidents
-from .jobs import cron_job_births, is_simulated, job_tasks
+from .jobs.cron_jobs import cron_job_births, is_simulated, job_tasks
+from .jobs.one_off_pods import OneOffPods, frozen_pods
+from .jobs.pod_runs import pod_runs
 from .kept import Fit, KeptFit
-from .last_usage import with_last_usage
-from .lifecycles import deleted_workloads, rollouts, scalings, with_sharp_edges
-from .migration import CLUSTER_FILE, migrated
-from .missing_series import check_series
-from .node_boot import boot_spec
-from .node_losses import DEFAULT_SPOT_RATE, NodeLosses
-from .nodes import RecordedNode, nodes_at_start, recorded_cost, recorded_nodes
-from .one_off_pods import OneOffPods, frozen_pods
-from .other_clusters import check_one_cluster
-from .other_schedulers import with_other_schedulers
+from .migration.candidate import CLUSTER_FILE, migrated
+from .nodes.boot import boot_spec
+from .nodes.counts import RecordedNode, nodes_at_start, recorded_cost, recorded_nodes
+from .nodes.empty_pools import check_pools_known, rebuilt_nodes, sample_nodes
+from .nodes.losses import DEFAULT_SPOT_RATE, NodeLosses
+from .nodes.placement import placed_as_recorded
+from .nodes.prices import price_specs
+from .nodes.zones import likely_zones
 from .output import DATA, Output, duration, quantity, timestamp
-from .placement import placed_as_recorded
 from .pod_names import with_owners
-from .pod_runs import pod_runs
-from .prices import price_specs
-from .replayed import measure_replayed
-from .rewind import no_longer_rebuilt, pinned_nodes, rewound
+from .quality.missing_series import check_series
+from .quality.other_clusters import check_one_cluster
+from .quality.replayed import measure_replayed
+from .quality.trust import check_history, trimmed
+from .queues.workers import Workers
 from .snapshot import Object, Owners, dig, key_of
-from .startups import SANDBOX, kubelet_spec, provider_spec, recorded_starts
-from .symptoms import dump_of
-from .timeline import timeline_spec
-from .trust import check_history, trimmed
-from .usage import usage_entries
-from .workers import Workers
+from .survey.last_usage import with_last_usage
+from .survey.other_schedulers import with_other_schedulers
+from .survey.symptoms import dump_of
+from .timeline.clock import PRESENT_LOAD_SECONDS as PRESENT_LOAD_SECONDS  # noqa: PLC0414 - programs import it from here
+from .timeline.clock import clock_spec
+from .timeline.edits import edits, todays_replicas
+from .timeline.lifecycles import deleted_workloads, rollouts, scalings, with_sharp_edges
+from .timeline.rewind import no_longer_rebuilt, pinned_nodes, rewound
+from .timeline.writing import timeline_spec
+from .usage.demand import usage_entries
+from .usage.incidents import incidents
+from .usage.startups import SANDBOX, kubelet_spec, provider_spec, recorded_starts
 from .workloads import Workload, workloads_of
-from .zones import likely_zones
 
 if TYPE_CHECKING:
     from stowplan_autoscaling.experiment.today.dump import Dump

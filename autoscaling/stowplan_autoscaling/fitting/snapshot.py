@@ -9,16 +9,16 @@ from typing import Any, BinaryIO
 
 from stowplan_autoscaling.inputs.documents import plain_object, read_documents
 from stowplan_autoscaling.inputs.errors import InputError, shown
+from stowplan_autoscaling.inputs.formats.sources import STDIN, Progress, find_files, open_source
 from stowplan_autoscaling.inputs.keys import Key
 from stowplan_autoscaling.inputs.managed_schedulers.eks import as_object
-from stowplan_autoscaling.inputs.sources import STDIN, Progress, find_files, open_source
-from stowplan_autoscaling.loading.dump_fields import Object as Object  # noqa: PLC0414
-from stowplan_autoscaling.loading.dump_fields import controller_key as controller_key  # noqa: PLC0414
-from stowplan_autoscaling.loading.dump_fields import key_of as key_of  # noqa: PLC0414
-from stowplan_autoscaling.loading.dump_fields import seconds_of as seconds_of  # noqa: PLC0414
-from stowplan_autoscaling.loading.dump_fields import target_key as target_key  # noqa: PLC0414
+from stowplan_autoscaling.loading.dumps.fields import Object as Object  # noqa: PLC0414
+from stowplan_autoscaling.loading.dumps.fields import controller_key as controller_key  # noqa: PLC0414
+from stowplan_autoscaling.loading.dumps.fields import key_of as key_of  # noqa: PLC0414
+from stowplan_autoscaling.loading.dumps.fields import seconds_of as seconds_of  # noqa: PLC0414
+from stowplan_autoscaling.loading.dumps.fields import target_key as target_key  # noqa: PLC0414
+from stowplan_autoscaling.loading.dumps.paused import previews_in
 from stowplan_autoscaling.loading.owners import dig as dig  # noqa: PLC0414 - the fit imports it from here
-from stowplan_autoscaling.loading.paused import previews_in
 from stowplan_scheduler.quantity import NANOS, QuantityError, parse_quantity
 
 from .history import History, Series, Signal

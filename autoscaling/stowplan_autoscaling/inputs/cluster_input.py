@@ -24,7 +24,7 @@ from stowplan_scheduler.objects import (
     StatefulSet,
 )
 
-from .storage import StorageObject
+from .storage.objects import StorageObject
 
 
 class Place(NamedTuple):

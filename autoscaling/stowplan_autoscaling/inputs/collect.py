@@ -58,11 +58,11 @@ from .decode import KINDS, ClusterObject, Head, decode_object, plain, read_head
 from .devices import MODEL, DeviceModels, DeviceObject, GivenDevices, check_devices
 from .documents import with_few_skips
 from .errors import FieldError, InputError
+from .formats.json_reader import MAX_DEPTH, malformed
 from .hooks import hooks_warning, is_idle_hook
-from .json_reader import MAX_DEPTH, malformed
 from .replica_bounds import SCALER_GROUPS, Bounds, bounds_of
-from .storage import StorageObject, complete_storage
-from .storage_checks import check_storage
+from .storage.checks import check_storage
+from .storage.objects import StorageObject, complete_storage
 
 MAX_PODS: Final = 2_000_000
 """Pods of one workload object, and of the whole input."""

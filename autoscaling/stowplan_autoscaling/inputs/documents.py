@@ -12,10 +12,10 @@ import msgspec
 from .cluster_input import Place
 from .decode import plain, read_head
 from .errors import FieldError, InputError
-from .json_reader import malformed, read_json, without_logs
+from .formats.json_reader import malformed, read_json, without_logs
+from .formats.sources import Format
+from .formats.yaml_reader import read_yaml
 from .managed_schedulers.eks import EKS, as_object
-from .sources import Format
-from .yaml_reader import read_yaml
 
 _STRAY_KINDS: Final = frozenset({"KubeSchedulerConfiguration", EKS.kind, "Simulation"})
 """They are often kept beside manifests, and are given to a command in other ways."""

@@ -6,7 +6,7 @@ from typing import Final
 
 import msgspec
 
-from stowplan_autoscaling.terms import Term, field_advice
+from stowplan_autoscaling.text.terms import Term, field_advice
 
 NO_CONTROLLER: Final = "no-controller"
 AUTOSCALER: Final = "autoscaler"

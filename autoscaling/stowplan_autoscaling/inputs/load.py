@@ -9,9 +9,9 @@ from .cluster_input import ClusterInput, Place
 from .collect import Collector
 from .documents import read_documents
 from .errors import FieldError, InputError
-from .json_reader import WHOLE_BYTES
+from .formats.json_reader import WHOLE_BYTES
+from .formats.sources import Format, Opened, Progress, find_files, open_source, size_of
 from .openb import read_openb
-from .sources import Format, Opened, Progress, find_files, open_source, size_of
 
 _REPORT_EVERY = 1000
 

@@ -36,7 +36,7 @@ from stowplan_scheduler.objects import (
 from stowplan_scheduler.quantity import NANOS, parse_quantity
 
 from .errors import InputError, shown
-from .table import Table, column_key, read_table
+from .formats.table import Table, column_key, read_table
 
 GPU_RESOURCE: Final = "stowplan.io/gpu-milli"
 MODEL_LABEL: Final = "stowplan.io/gpu-model"

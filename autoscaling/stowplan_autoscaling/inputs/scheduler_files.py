@@ -11,7 +11,7 @@ from stowplan_scheduler.config.schema import API_VERSION, CONFIGURATION_KIND, GR
 from stowplan_scheduler.defaulting import DEFAULT_SCHEDULER_NAME
 
 from .errors import InputError
-from .json_reader import plain_documents
+from .formats.json_reader import plain_documents
 from .managed_schedulers import provider_of, read_setting
 from .managed_schedulers.provider import with_default_profile
 

@@ -46,9 +46,9 @@ from stowplan_scheduler.objects import (
 from stowplan_scheduler.selectors import LabelQuery, NodeQuery
 from stowplan_scheduler.tolerations import find_untolerated_taint
 
-from .claims import with_claim_volumes
 from .daemon_pods import daemon_tolerations, pinned
 from .errors import FieldError
+from .storage.claims import with_claim_volumes
 
 Admit = Callable[[Pod], Pod]
 """What the API server does to a pod that is created."""

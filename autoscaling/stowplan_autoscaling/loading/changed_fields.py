@@ -13,9 +13,9 @@ from stowplan_autoscaling.inputs.shapes import WITHHELD
 from stowplan_scheduler.quantity import QuantityError, parse_quantity
 
 from .class_defaults import without_defaults
-from .kinds import FLAG_CHECKSUM
 from .manifests import Manifest
 from .owners import RECORDED_POD, at, simulated_target_of, template_of
+from .schema.kinds import FLAG_CHECKSUM
 from .typed import OWN_READERS
 
 SIMULATION: Final = "Simulation"

@@ -16,11 +16,11 @@ from stowplan_autoscaling.inputs.errors import InputError
 from stowplan_autoscaling.inputs.frozen import FARGATE
 from stowplan_scheduler.defaulting import DEFAULT_SCHEDULER_NAME
 
-from .kinds import Role, kind_of
 from .manifests import Manifest
 from .owners import Owners, at, entries, template_of
 from .pools.autoscaler_flags import is_autoscaler
 from .pools.karpenter_flags import is_karpenter
+from .schema.kinds import Role, kind_of
 
 if TYPE_CHECKING:
     from .load import LoadedSimulation

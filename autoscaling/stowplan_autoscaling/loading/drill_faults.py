@@ -14,8 +14,8 @@ from stowplan_autoscaling.spec.errors import field_error
 from stowplan_autoscaling.spec.faults import DrillSpec, Fault
 
 from .checks.totals import loads_of
+from .demand.loads import Clock
 from .load import LoadedSimulation
-from .loads import Clock
 from .manifests import Files
 
 

@@ -12,16 +12,14 @@ from typing import TYPE_CHECKING, Any
 from pydantic import ValidationError
 
 from stowplan_autoscaling.extenders import ExtenderFunction
-from stowplan_autoscaling.inputs.amounts import DECIMAL_MARKS
 from stowplan_autoscaling.inputs.decode import without_nulls
 from stowplan_autoscaling.inputs.errors import FieldError, InputError, shown
+from stowplan_autoscaling.inputs.formats.amounts import DECIMAL_MARKS
+from stowplan_autoscaling.inputs.formats.sources import Format
+from stowplan_autoscaling.inputs.formats.yaml_reader import read_yaml
 from stowplan_autoscaling.inputs.frozen import Frozen
 from stowplan_autoscaling.inputs.needs import Need
 from stowplan_autoscaling.inputs.scheduler_files import configuration_text, in_v1
-from stowplan_autoscaling.inputs.sources import Format
-from stowplan_autoscaling.inputs.yaml_reader import read_yaml
-from stowplan_autoscaling.loading.checks.node_labels import check_group
-from stowplan_autoscaling.loading.checks.pool_use import groups_over_zones, unusable_pools
 from stowplan_autoscaling.loading.checks.settling import hidden_kills
 from stowplan_autoscaling.prices import NO_PRICES, PriceBook, read_price_book
 from stowplan_autoscaling.prices.book import DEFAULT_CURRENCY
@@ -52,32 +50,34 @@ from stowplan_scheduler.defaulting import DEFAULT_SCHEDULER_NAME
 from .checks import references, totals
 from .checks.annotations import ignored_annotations
 from .components import pod_webhooks
-from .devices import device_warnings, given_devices
+from .demand.loads import Clock, Load, job_of
+from .demand.recording import Recorded, recorded_of
+from .demand.timeline import Timeline, TimelineReader
 from .extenders import with_extenders
 from .kubernetes_version import check_version
-from .loads import Clock, Load, job_of
 from .manifests import Files, Manifest, Manifests
-from .plugin_code import code_digests
+from .node_groups import nodes_of
 from .pools.autoscaler_groups import not_simulated, with_node_groups
 from .pools.failing_pools import failing_pool_gaps, faults_among
 from .pools.instance_types import Estimate
-from .pools.node_groups import nodes_of
 from .pools.sample_nodes import without_samples
 from .pools.supply import node_supply
 from .pools.supply_faults import SupplyFault
-from .preparing import Setting, prepared
-from .recording import Recorded, recorded_of
-from .routing import Routing, namespace_routes, without_ended_routes
-from .running_profiles import with_running_profiles, with_worker_versions
-from .running_schedulers import running_schedulers
-from .schedulers import profile_names
-from .storage import storage_of
-from .timeline import Timeline, TimelineReader
+from .preparing.devices import device_warnings, given_devices
+from .preparing.steps import Setting, prepared
+from .preparing.storage import storage_of
+from .schedulers.assigning import profile_names
+from .schedulers.plugin_code import code_digests
+from .schedulers.routing import Routing, namespace_routes, without_ended_routes
+from .schedulers.running import running_schedulers
+from .schedulers.running_profiles import with_running_profiles, with_worker_versions
 from .typed import typed_object
+from .validation.node_labels import check_group
+from .workloads.pool_use import groups_over_zones, unusable_pools
 
 if TYPE_CHECKING:
     from stowplan_autoscaling.cluster.admission.webhooks import Webhook
-    from stowplan_autoscaling.inputs.storage import StorageObject
+    from stowplan_autoscaling.inputs.storage.objects import StorageObject
     from stowplan_scheduler.framework.handle import PluginFactory
 
 

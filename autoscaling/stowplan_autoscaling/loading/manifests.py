@@ -20,14 +20,14 @@ from stowplan_autoscaling.inputs.collect import Collector
 from stowplan_autoscaling.inputs.decode import KINDS
 from stowplan_autoscaling.inputs.documents import plain_object, read_documents, with_few_skips
 from stowplan_autoscaling.inputs.errors import InputError, shown
+from stowplan_autoscaling.inputs.formats.sources import Format, Progress, find_files, open_source
 from stowplan_autoscaling.inputs.hooks import hooks_warning, is_idle_hook
 from stowplan_autoscaling.inputs.keys import Key
-from stowplan_autoscaling.inputs.sources import Format, Progress, find_files, open_source
 from stowplan_scheduler.objects import DEFAULT_NAMESPACE
 
-from . import kinds
-from .cluster_settings import ClusterSettings
-from .pools.objects import PoolObjects, is_pool_kind
+from .pool_objects import PoolObjects, is_pool_kind
+from .schema import kinds
+from .schema.cluster_settings import ClusterSettings
 
 MORE_KINDS: Final[Mapping[str, tuple[str, ...]]] = {
     row.kind: tuple(map(row.api_version, row.versions)) for row in kinds.KINDS if row.role is kinds.Role.CLUSTER

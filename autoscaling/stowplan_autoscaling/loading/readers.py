@@ -16,7 +16,7 @@ from stowplan_autoscaling.keda.jobs import ScaledJobSpec
 from stowplan_autoscaling.keda.objects import ScaledObjectSpec
 from stowplan_autoscaling.spec.karpenter import BufferSpec, ClassSpec, OverlaySpec, PoolSpec
 
-from .kinds import ObjectKind
+from .schema.kinds import ObjectKind
 from .typed import TYPES
 
 _SPEC_TYPES: Final[Mapping[tuple[str, str], type[Any]]] = {

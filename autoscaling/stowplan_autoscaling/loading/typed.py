@@ -22,12 +22,12 @@ from stowplan_autoscaling.cluster.pods import ClusterPod
 from stowplan_autoscaling.inputs.decode import KINDS, explain, without_nulls
 from stowplan_autoscaling.inputs.devices import check_devices
 from stowplan_autoscaling.inputs.errors import FieldError, InputError
-from stowplan_autoscaling.loading.checks.api_fields import check_fields
-from stowplan_autoscaling.loading.checks.objects import check_object
-from stowplan_autoscaling.loading.checks.pods import check_pod
 
 from .manifests import Manifest
 from .owners import put
+from .validation.api_fields import check_fields
+from .validation.objects import check_object
+from .validation.pods import check_pod
 
 TYPES: Final[Mapping[str, type[Any]]] = {
     "Node": Node,

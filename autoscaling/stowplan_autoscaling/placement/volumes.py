@@ -6,8 +6,8 @@ from collections.abc import Iterator, Mapping, Sequence
 
 from msgspec.structs import replace
 
-from stowplan_autoscaling.inputs.claims import bound, unbound
-from stowplan_autoscaling.inputs.drivers import Provisioner
+from stowplan_autoscaling.inputs.storage.claims import bound, unbound
+from stowplan_autoscaling.inputs.storage.drivers import Provisioner
 from stowplan_scheduler.effects import PreBind
 from stowplan_scheduler.events import Event, ObjectAdded, ObjectDeleted, ObjectUpdated
 from stowplan_scheduler.framework.cluster import Stores

@@ -8,9 +8,9 @@ from dataclasses import replace
 from io import BytesIO
 from typing import Final
 
-from stowplan_autoscaling.inputs.amounts import Amount, in_bytes, is_missing, per_hour
 from stowplan_autoscaling.inputs.errors import FieldError, InputError, shown
-from stowplan_autoscaling.inputs.table import Row, Table, column_key, read_table
+from stowplan_autoscaling.inputs.formats.amounts import Amount, in_bytes, is_missing, per_hour
+from stowplan_autoscaling.inputs.formats.table import Row, Table, column_key, read_table
 from stowplan_scheduler.quantity import QuantityError, parse_quantity
 
 from .hardware import Hardware, HardwareList, architecture_of, checked, eni_pods, gpu_traits, label_value

@@ -15,7 +15,7 @@ import msgspec
 from msgspec import Struct, field
 
 from stowplan_autoscaling.inputs.errors import FieldError, InputError, shown
-from stowplan_autoscaling.terms import field_advice
+from stowplan_autoscaling.text.terms import field_advice
 
 from .hardware import Hardware, HardwareList, architecture_of, checked, eni_pods, gpu_traits, label_value
 

@@ -20,11 +20,18 @@ from __future__ import annotations
 from collections.abc import Iterator, Mapping
 from typing import BinaryIO, Final
 
-from stowplan_autoscaling.inputs.amounts import HOURS_PER_MONTH as HOURS_PER_MONTH  # noqa: PLC0414 - exported
-from stowplan_autoscaling.inputs.amounts import Amount, DecimalMark, is_missing, per_hour, period_hours, split_currency
 from stowplan_autoscaling.inputs.errors import InputError, shown
-from stowplan_autoscaling.inputs.table import Row, Table, column_key, read_table
-from stowplan_autoscaling.terms import field_advice
+from stowplan_autoscaling.inputs.formats.amounts import HOURS_PER_MONTH as HOURS_PER_MONTH  # noqa: PLC0414 - exported
+from stowplan_autoscaling.inputs.formats.amounts import (
+    Amount,
+    DecimalMark,
+    is_missing,
+    per_hour,
+    period_hours,
+    split_currency,
+)
+from stowplan_autoscaling.inputs.formats.table import Row, Table, column_key, read_table
+from stowplan_autoscaling.text.terms import field_advice
 
 from .book import CURRENCY_RULE, DEFAULT_CURRENCY, Commitment, Offering, PriceBook, PriceRow, is_currency
 

@@ -8,10 +8,10 @@ from dataclasses import replace
 from pathlib import Path
 from typing import Final, NamedTuple
 
-from stowplan_autoscaling.answers.blocks import Table
-from stowplan_autoscaling.answers.durations import seconds
 from stowplan_autoscaling.ecosystem.real_names import RealNames
 from stowplan_autoscaling.inputs.keys import Key
+from stowplan_autoscaling.text.blocks import Table
+from stowplan_autoscaling.text.durations import seconds
 from stowplan_autoscaling.tuning.answer import CONTAINER, answer_of
 from stowplan_autoscaling.tuning.curves import Replicas, WorkloadCurves, read_curves
 from stowplan_autoscaling.tuning.result import ContainerAdvice, ResourceAdvice, TuningReport

@@ -8,7 +8,7 @@ from dataclasses import replace
 from itertools import takewhile
 from typing import Final, NamedTuple
 
-from stowplan_autoscaling.answers.blocks import (
+from stowplan_autoscaling.text.blocks import (
     BAR_SIGNS,
     Answer,
     Block,

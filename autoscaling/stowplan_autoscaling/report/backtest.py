@@ -7,8 +7,8 @@ from typing import Final
 import numpy as np
 from bokeh.plotting import figure
 
+from stowplan_autoscaling.experiment.amounts import percent
 from stowplan_autoscaling.experiment.comparison import ComparisonReport
-from stowplan_autoscaling.experiment.wording import percent
 from stowplan_autoscaling.results.backtest import Backtest, BacktestCurve, BacktestFigure, BacktestWait
 
 from . import palette

@@ -10,7 +10,7 @@ from msgspec.structs import replace
 from stowplan_autoscaling.drills import DrillReport
 from stowplan_autoscaling.ecosystem.real_names import RealNames
 from stowplan_autoscaling.experiment.comparison import ComparisonReport
-from stowplan_autoscaling.experiment.pods import read_pods
+from stowplan_autoscaling.experiment.measures.pods import read_pods
 from stowplan_autoscaling.experiment.wording.details import effect_table, metric_blocks, setting_blocks
 from stowplan_autoscaling.experiment.wording.parts import heading
 from stowplan_autoscaling.results.survey import read_cluster_name

@@ -9,7 +9,7 @@ import numpy as np
 from msgspec.structs import replace
 
 from stowplan_autoscaling.experiment.comparison import CandidateReport, ComparisonReport
-from stowplan_autoscaling.experiment.run_tables import Floats
+from stowplan_autoscaling.experiment.measures.run_tables import Floats
 from stowplan_autoscaling.experiment.wording import cost_tables
 from stowplan_autoscaling.results.allocation import OTHERS, UNALLOCATED, Share
 from stowplan_scheduler.timestamps import format_time, parse_time

@@ -15,7 +15,7 @@ from typing import Final, Literal
 
 import numpy as np
 
-from stowplan_autoscaling.experiment.run_tables import Floats, Held, read_rows, sample_times
+from stowplan_autoscaling.experiment.measures.run_tables import Floats, Held, read_rows, sample_times
 from stowplan_autoscaling.results.records import TABLES, Row, ServiceSample, WorkloadSample
 
 MAX_POINTS: Final = 2880

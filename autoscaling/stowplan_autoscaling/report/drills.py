@@ -12,10 +12,10 @@ from bokeh.plotting import figure
 from stowplan_autoscaling.drills import DrillReport, DrillResult
 from stowplan_autoscaling.drills.answer import answer_of, rows_of
 from stowplan_autoscaling.ecosystem.real_names import RealNames
-from stowplan_autoscaling.experiment.wording import seconds
 from stowplan_autoscaling.results.folder import replace_file
 from stowplan_autoscaling.results.report import RecoveryPoint
 from stowplan_autoscaling.results.survey import read_cluster_name
+from stowplan_autoscaling.text.durations import seconds
 
 from . import palette
 from .answer import answer_section, badge, bullets

@@ -9,9 +9,9 @@ from typing import Final, NamedTuple
 import numpy as np
 
 from stowplan_autoscaling.experiment.comparison import ComparisonReport
+from stowplan_autoscaling.experiment.measures.run_maps import maps_of_run
+from stowplan_autoscaling.experiment.measures.run_tables import Floats, Held, number, read_rows
 from stowplan_autoscaling.experiment.measuring import read_measures
-from stowplan_autoscaling.experiment.run_maps import maps_of_run
-from stowplan_autoscaling.experiment.run_tables import Floats, Held, number, read_rows
 from stowplan_autoscaling.experiment.wording.cost_tables import shown_candidate
 from stowplan_autoscaling.results.node_map import NodeMap, read_node_map
 from stowplan_autoscaling.results.records import TABLES, ClusterSample

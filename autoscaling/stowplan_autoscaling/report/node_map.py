@@ -13,13 +13,13 @@ import msgspec
 from stowplan_autoscaling.ecosystem.real_names import RealNames
 from stowplan_autoscaling.experiment.comparison import ComparisonReport, Finding
 from stowplan_autoscaling.experiment.wording.nodes import keepers_of, stay_sentence
-from stowplan_autoscaling.one_line import shortened
 from stowplan_autoscaling.results.findings import chains, is_broken
 from stowplan_autoscaling.results.findings.causes.traits import Trait
 from stowplan_autoscaling.results.findings.wording import has_trait
 from stowplan_autoscaling.results.node_map import MapNode, NodeMap
 from stowplan_autoscaling.results.report import ReportPart
 from stowplan_autoscaling.results.survey import SurveyedNode
+from stowplan_autoscaling.text.one_line import shortened
 
 from . import palette
 from .answer import Picture

@@ -7,8 +7,8 @@ from typing import Final
 import bokeh
 
 from stowplan_autoscaling.experiment.comparison import ComparisonReport
-from stowplan_autoscaling.experiment.wording import seconds
 from stowplan_autoscaling.spec.values import format_duration
+from stowplan_autoscaling.text.durations import seconds
 
 from .amounts import listed
 from .markup import Child, Markup, chip, table, tag

@@ -9,7 +9,7 @@ import numpy as np
 from bokeh.models import HoverTool, NumeralTickFormatter, Range1d
 
 from stowplan_autoscaling.experiment.comparison import ComparisonReport
-from stowplan_autoscaling.experiment.run_tables import Floats
+from stowplan_autoscaling.experiment.measures.run_tables import Floats
 from stowplan_autoscaling.results.records import NodeRecord, PoolSample
 from stowplan_autoscaling.results.report import NodeReport, PoolReport
 

@@ -14,11 +14,11 @@ from bokeh.plotting import figure
 
 from stowplan_autoscaling.experiment.comparison import ComparisonReport
 from stowplan_autoscaling.experiment.judging.statistics import FEW
-from stowplan_autoscaling.experiment.pending import survival
-from stowplan_autoscaling.experiment.pods import Pods, Waits
-from stowplan_autoscaling.experiment.run_tables import Floats
-from stowplan_autoscaling.experiment.wording import seconds
+from stowplan_autoscaling.experiment.measures.pending import survival
+from stowplan_autoscaling.experiment.measures.pods import Pods, Waits
+from stowplan_autoscaling.experiment.measures.run_tables import Floats
 from stowplan_autoscaling.experiment.wording.details import band_text, metrics_by_name
+from stowplan_autoscaling.text.durations import seconds
 
 from . import palette
 from .embedding import Documents

@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Iterator
 from pathlib import Path
 
-from stowplan_autoscaling.experiment.run_tables import read_rows
+from stowplan_autoscaling.experiment.measures.run_tables import read_rows
 from stowplan_autoscaling.results.records import TABLES, Row, header
 
 

@@ -12,7 +12,7 @@ from bokeh.models.renderers import DataRenderer
 from bokeh.plotting import figure
 
 from stowplan_autoscaling.experiment.comparison import ComparisonReport
-from stowplan_autoscaling.experiment.run_tables import Floats
+from stowplan_autoscaling.experiment.measures.run_tables import Floats
 from stowplan_autoscaling.results.records import NodeRecord, SupplyRecord
 
 from . import palette

@@ -11,7 +11,7 @@ from bokeh.plotting import figure
 
 from stowplan_autoscaling.ecosystem.real_names import RealNames
 from stowplan_autoscaling.experiment.comparison import ComparisonReport
-from stowplan_autoscaling.experiment.run_tables import Floats
+from stowplan_autoscaling.experiment.measures.run_tables import Floats
 from stowplan_autoscaling.results.records import ClusterSample, PoolSample, ServiceSample, WorkloadSample
 
 from . import palette

@@ -5,13 +5,13 @@ from __future__ import annotations
 from dataclasses import replace
 from typing import Final
 
-from stowplan_autoscaling.answers.blocks import Answer, Listing
 from stowplan_autoscaling.experiment.comparison import CandidateReport, ComparisonReport
 from stowplan_autoscaling.experiment.wording.answer import answer_of
 from stowplan_autoscaling.experiment.wording.cost_tables import shown_candidate
 from stowplan_autoscaling.experiment.wording.details import goal_blocks
 from stowplan_autoscaling.experiment.wording.labels import labels_of
 from stowplan_autoscaling.spec.errors import some_of
+from stowplan_autoscaling.text.blocks import Answer, Listing
 
 from . import palette
 from .answer import Picture, answer_section, bullets, folded, html_of

@@ -7,9 +7,9 @@ from typing import Final
 
 import numpy as np
 
-from stowplan_autoscaling.experiment.pods import PARTS, Pods, joined
-from stowplan_autoscaling.experiment.run_tables import Floats
-from stowplan_autoscaling.experiment.wording import seconds
+from stowplan_autoscaling.experiment.measures.pods import PARTS, Pods, joined
+from stowplan_autoscaling.experiment.measures.run_tables import Floats
+from stowplan_autoscaling.text.durations import seconds
 
 from . import palette
 from .amounts import NOTHING, counted

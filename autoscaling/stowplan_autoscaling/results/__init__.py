@@ -31,14 +31,16 @@ if TYPE_CHECKING:
 else:
     __getattr__ = lazy_exports(
         __name__,
-        folder="FolderSink read_summary",
-        levels="Integrals",
-        recorder="INTERRUPTED Recorder RunHeader UnfinishedError",
-        records="AttemptRecord AutoscalerSample ClusterSample EventRecord NodeRecord NodeSample PodRecord "
-        "PoolSample Row ServiceSample SupplyRecord Waiting WorkloadSample",
-        report="SCHEMA LoopReport RunReport report_bytes",
-        sink="MemorySink NullSink ResultSink SinkGroup",
-        supply_tallies="Paid",
+        {
+            "folder": "FolderSink read_summary",
+            "levels": "Integrals",
+            "recorder": "INTERRUPTED Recorder RunHeader UnfinishedError",
+            "records": "AttemptRecord AutoscalerSample ClusterSample EventRecord NodeRecord NodeSample PodRecord "
+            "PoolSample Row ServiceSample SupplyRecord Waiting WorkloadSample",
+            "report": "SCHEMA LoopReport RunReport report_bytes",
+            "sink": "MemorySink NullSink ResultSink SinkGroup",
+            "supply_tallies": "Paid",
+        },
     )
 
 __all__ = [

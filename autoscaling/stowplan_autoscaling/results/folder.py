@@ -17,8 +17,8 @@ from typing import BinaryIO, Final, Self
 
 import msgspec
 
-from stowplan_autoscaling.inputs.atomic import replacing
 from stowplan_autoscaling.inputs.errors import InputError
+from stowplan_autoscaling.inputs.formats.atomic import replacing
 
 from .lines import event_lines_of, lines_of
 from .locking import locked

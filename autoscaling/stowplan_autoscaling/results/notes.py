@@ -2,8 +2,8 @@
 
 from __future__ import annotations
 
-from stowplan_autoscaling.answers.clauses import sentence
 from stowplan_autoscaling.spec.errors import some_of
+from stowplan_autoscaling.text.clauses import sentence
 
 from .report import ReportPart
 

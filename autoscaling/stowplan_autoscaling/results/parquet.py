@@ -7,7 +7,7 @@ from importlib.util import find_spec
 from pathlib import Path
 from typing import Any
 
-from stowplan_autoscaling.inputs.atomic import replacing
+from stowplan_autoscaling.inputs.formats.atomic import replacing
 
 from .records import TABLES, Row, Waiting
 

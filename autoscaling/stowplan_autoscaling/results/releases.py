@@ -89,3 +89,6 @@ class AfterReleases(ReportPart, frozen=True, kw_only=True):
     def sets_cost(self) -> bool:
         """Return whether its effect is the candidate's difference in cost."""
         return self.is_whole_change and self.is_clear
+
+
+ONCE_REPLACED: Final = "once rollouts have replaced the pods"

@@ -7,7 +7,7 @@ from typing import Final, Literal
 
 import msgspec
 
-from stowplan_autoscaling.answers.clauses import capitalized, sentence
+from stowplan_autoscaling.text.clauses import capitalized, sentence
 
 from .report import Finding, FindingAction, FixEdit, ReportPart
 from .undo import UndoReport

@@ -8,8 +8,8 @@ from math import ceil
 from typing import TYPE_CHECKING
 
 from stowplan_autoscaling.contention.quota import HARMFUL_SHARE
-from stowplan_autoscaling.loading.limits import limits_of, may_still_kill
 from stowplan_autoscaling.loading.owners import at, entries, template_of
+from stowplan_autoscaling.loading.queries.limits import limits_of, may_still_kill
 from stowplan_autoscaling.spec.errors import some_of
 from stowplan_autoscaling.spec.recording import Incident
 from stowplan_scheduler.quantity import NANOS, format_quantity, parse_quantity

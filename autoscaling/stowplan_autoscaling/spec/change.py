@@ -6,11 +6,11 @@ from typing import Annotated, Final
 
 from pydantic import AfterValidator, Field, model_validator
 
-from stowplan_autoscaling.answers.gates import OF_COMPARISONS, CostLimit
 from stowplan_autoscaling.inputs.errors import shown
 
 from .base import FromList, Part, option, parts
 from .candidates import AmountText
+from .gate_conditions import OF_COMPARISONS, CostLimit
 from .values import problem
 
 _LONGEST_TEXT: Final = 200_000

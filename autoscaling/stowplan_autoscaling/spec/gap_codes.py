@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Mapping
 from typing import Final, Literal, NamedTuple
 
-from stowplan_autoscaling.terms import Term, field_advice
+from stowplan_autoscaling.text.terms import Term, field_advice
 
 from .recording import BearsOn
 

@@ -2,10 +2,11 @@
 
 from __future__ import annotations
 
-from collections.abc import Collection, Iterable, Mapping
+from collections.abc import Collection, Iterable, Mapping, Sequence
 from dataclasses import dataclass, field
 from typing import Final
 
+from .errors import some_of
 from .gap_codes import GAP_CODES
 from .recording import BearsOn, Gap
 
@@ -79,3 +80,12 @@ class Notices:
     def texts(self) -> tuple[str, ...]:
         """Return the warnings and then the gaps, for printing."""
         return (*self.warnings, *(each.text for each in self.gaps))
+
+
+def unplaced_gap(workloads: Sequence[str], provider: Gap) -> Gap:
+    """Return the gap for workloads that lack a node. `provider` is the gap that says who may create one."""
+    if isinstance(provider, SupplyGap):
+        reason = f"{some_of(workloads, 2)} would need new nodes, and {provider.reason}"
+        return missing_node_gap(reason, workloads, provider)
+    reason = f"no simulated node or pool takes all pods of {some_of(workloads, 2)}, and {provider.reason}"
+    return new_gap("node-not-simulated", reason, workloads=workloads)

@@ -5,7 +5,7 @@ from __future__ import annotations
 from contextlib import AbstractContextManager
 from typing import TYPE_CHECKING, Final
 
-from stowplan_autoscaling.terms import simulation_terms
+from stowplan_autoscaling.text.terms import simulation_terms
 
 if TYPE_CHECKING:
     from .simulation import Simulation

@@ -7,13 +7,13 @@ from collections.abc import Sequence
 from dataclasses import replace
 from typing import Final
 
-from stowplan_autoscaling.answers.blocks import Answer, Block, Cell, Column, Listing, Paragraph, Table
-from stowplan_autoscaling.answers.clauses import capitalized, sentence
 from stowplan_autoscaling.ecosystem.real_names import RealNames
-from stowplan_autoscaling.experiment.wording import money
+from stowplan_autoscaling.experiment.amounts import money
 from stowplan_autoscaling.experiment.wording.parts import backtest_sentence, is_poor
 from stowplan_autoscaling.inputs.keys import Key
 from stowplan_autoscaling.spec.option_terms import WRITTEN_NAME
+from stowplan_autoscaling.text.blocks import Answer, Block, Cell, Column, Listing, Paragraph, Table
+from stowplan_autoscaling.text.clauses import capitalized, sentence
 
 from .changes import HPA_TARGET, HPA_WINDOW
 from .result import ChangeReport, ContainerAdvice, ResourceAdvice, TuningReport

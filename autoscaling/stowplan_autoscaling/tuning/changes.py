@@ -7,15 +7,15 @@ from collections.abc import Iterable, Mapping
 from dataclasses import dataclass, field, replace
 from typing import Any, Final
 
-from stowplan_autoscaling.answers.clauses import sentence
 from stowplan_autoscaling.edits.candidate import candidate_patches, edit_of
 from stowplan_autoscaling.edits.edit import ObjectEdit
 from stowplan_autoscaling.edits.fields import combined
-from stowplan_autoscaling.loading.applying import CONTAINERS
+from stowplan_autoscaling.loading.admission.applying import CONTAINERS
+from stowplan_autoscaling.loading.dumps.rebuilding import replicas_of
 from stowplan_autoscaling.loading.manifests import Manifest
 from stowplan_autoscaling.loading.owners import at, entries, template_of, with_template
-from stowplan_autoscaling.loading.rebuilding import replicas_of
 from stowplan_autoscaling.spec.merging import merged
+from stowplan_autoscaling.text.clauses import sentence
 
 from .finalists import Subject
 from .queue_scalers import queue_edit

@@ -16,9 +16,9 @@ from stowplan_autoscaling.edits.edit import ObjectEdit
 from stowplan_autoscaling.loading.load import LoadedSimulation
 from stowplan_autoscaling.loading.manifests import Files, Manifest
 from stowplan_autoscaling.loading.owners import at, entries, owner_of, put, template_of, with_template
+from stowplan_autoscaling.loading.pool_objects import KARPENTER, group_of
 from stowplan_autoscaling.loading.pools.catalogs import catalog_of
-from stowplan_autoscaling.loading.pools.objects import KARPENTER, group_of
-from stowplan_autoscaling.loading.schedulers import profile_names, scheduler_name
+from stowplan_autoscaling.loading.schedulers.assigning import profile_names, scheduler_name
 from stowplan_autoscaling.spec.errors import some_of
 from stowplan_autoscaling.spec.node_pools import NEVER
 from stowplan_autoscaling.spec.simulation import API_VERSION

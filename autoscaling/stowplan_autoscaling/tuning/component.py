@@ -11,7 +11,7 @@ from stowplan_autoscaling.edits.fields import combined
 from stowplan_autoscaling.edits.patches import patches_of
 from stowplan_autoscaling.edits.targets import target_of
 from stowplan_autoscaling.edits.undo import Prediction
-from stowplan_autoscaling.inputs.yaml_writer import dumped
+from stowplan_autoscaling.inputs.formats.yaml_writer import dumped
 from stowplan_autoscaling.loading.manifests import Manifest
 
 from .changes import Change

@@ -11,7 +11,7 @@ from typing import TYPE_CHECKING, Final
 
 import msgspec
 
-from stowplan_autoscaling.experiment.run_tables import Held
+from stowplan_autoscaling.experiment.measures.run_tables import Held
 from stowplan_autoscaling.results.report import ReportPart
 
 from .usage import CURVE_POINTS, Curve

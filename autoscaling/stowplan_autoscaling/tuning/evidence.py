@@ -10,11 +10,11 @@ from collections.abc import Iterator, Mapping, Sequence
 from dataclasses import dataclass
 from typing import Any, Final
 
-from stowplan_autoscaling.experiment.wording import seconds
 from stowplan_autoscaling.loading.load import LoadedSimulation
 from stowplan_autoscaling.loading.manifests import Manifest
 from stowplan_autoscaling.loading.owners import at, entries, template_of
-from stowplan_autoscaling.terms import Term
+from stowplan_autoscaling.text.durations import seconds
+from stowplan_autoscaling.text.terms import Term
 from stowplan_scheduler.quantity import parse_quantity, value
 from stowplan_scheduler.timestamps import TimestampError, parse_time
 

@@ -8,11 +8,11 @@ from collections.abc import Callable, Iterator, Mapping, Sequence
 from statistics import median_high
 from typing import Any, Final
 
-from stowplan_autoscaling.experiment.wording import seconds
-from stowplan_autoscaling.loading.applying import CONTAINERS
-from stowplan_autoscaling.loading.heaps import Heap, heaps_of
+from stowplan_autoscaling.loading.admission.applying import CONTAINERS
 from stowplan_autoscaling.loading.manifests import Manifest
 from stowplan_autoscaling.loading.owners import at, entries, template_of
+from stowplan_autoscaling.loading.workloads.heaps import Heap, heaps_of
+from stowplan_autoscaling.text.durations import seconds
 from stowplan_scheduler.timestamps import TimestampError, parse_time
 
 from .rules import CPU, MEMORY

@@ -7,7 +7,7 @@ from collections.abc import Mapping
 from types import MappingProxyType
 from typing import Final, NamedTuple
 
-from stowplan_autoscaling.answers.clauses import capitalized
+from stowplan_autoscaling.text.clauses import capitalized
 
 from .settings import Amount
 

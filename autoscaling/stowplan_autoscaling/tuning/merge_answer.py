@@ -11,16 +11,16 @@ from typing import Final
 
 from msgspec.structs import replace
 
-from stowplan_autoscaling.answers.blocks import Answer, Block, Cell, Column, Listing, Paragraph, Table
-from stowplan_autoscaling.answers.clauses import sentence
 from stowplan_autoscaling.ecosystem.real_names import RealNames
 from stowplan_autoscaling.edits.fields import shown_field
 from stowplan_autoscaling.edits.repository.kustomizations import git_root
 from stowplan_autoscaling.edits.repository.rendering import shown_path
 from stowplan_autoscaling.edits.repository.values import AdvisedValue, Merge
-from stowplan_autoscaling.experiment.wording import counted, money
+from stowplan_autoscaling.experiment.amounts import counted, money
 from stowplan_autoscaling.inputs.keys import Key
 from stowplan_autoscaling.spec.errors import some_of
+from stowplan_autoscaling.text.blocks import Answer, Block, Cell, Column, Listing, Paragraph, Table
+from stowplan_autoscaling.text.clauses import sentence
 
 from .answer import CONTAINER, about_cost, remarks_of, repairs_of
 from .releases import Release

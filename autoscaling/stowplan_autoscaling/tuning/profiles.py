@@ -6,7 +6,7 @@ from collections.abc import Callable
 from pathlib import Path
 from typing import NamedTuple
 
-from stowplan_autoscaling.changes.scheduling import scheduling_change
+from stowplan_autoscaling.diff.scheduling import scheduling_change
 from stowplan_autoscaling.experiment.release_runs import Rehearser, Replay, needs_rehearsal
 
 from .trials import Run, Trials

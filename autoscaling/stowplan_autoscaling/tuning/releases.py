@@ -8,7 +8,7 @@ from collections.abc import Iterator, Sequence
 from typing import NamedTuple
 
 from stowplan_autoscaling.edits.edit import Object
-from stowplan_autoscaling.loading.managers import HELM, HELM_RELEASE, managers_of
+from stowplan_autoscaling.loading.workloads.managers import HELM, HELM_RELEASE, managers_of
 
 from .changes import Change
 from .result import Edit, Note

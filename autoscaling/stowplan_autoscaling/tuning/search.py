@@ -10,7 +10,7 @@ from collections.abc import Callable, Iterator, Mapping, Sequence
 from dataclasses import replace
 from typing import Final, NamedTuple
 
-from stowplan_autoscaling.experiment.backtest import backtest_of
+from stowplan_autoscaling.experiment.confidence.backtest import backtest_of
 from stowplan_autoscaling.experiment.plan import Plan
 from stowplan_autoscaling.inputs.errors import InputError
 from stowplan_autoscaling.loading.load import parse_simulation

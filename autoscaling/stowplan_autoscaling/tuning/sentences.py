@@ -7,13 +7,13 @@ from typing import TYPE_CHECKING, Final, NamedTuple
 
 from msgspec.structs import replace
 
-from stowplan_autoscaling.answers.clauses import sentence
-from stowplan_autoscaling.experiment.wording import amount, counted, money, percent, share_of
+from stowplan_autoscaling.experiment.amounts import amount, counted, money, percent, share_of
 from stowplan_autoscaling.inputs.keys import Key
 from stowplan_autoscaling.loading.load import LoadedSimulation
 from stowplan_autoscaling.results.review import StaticFinding
 from stowplan_autoscaling.spec.errors import some_of
-from stowplan_autoscaling.terms import Term, simulation_terms
+from stowplan_autoscaling.text.clauses import sentence
+from stowplan_autoscaling.text.terms import Term, simulation_terms
 
 from .changes import Change
 from .containers import present_requests

@@ -10,9 +10,9 @@ from collections.abc import Iterator
 from typing import Final, NamedTuple
 
 from stowplan_autoscaling.ecosystem.controllers import INJECTORS
-from stowplan_autoscaling.experiment.wording import seconds
-from stowplan_autoscaling.loading.limits import CLEAR_RAISE
-from stowplan_autoscaling.terms import Term
+from stowplan_autoscaling.loading.queries.limits import CLEAR_RAISE
+from stowplan_autoscaling.text.durations import seconds
+from stowplan_autoscaling.text.terms import Term
 from stowplan_scheduler.quantity import format_cpu
 
 from .rules import CPU, MEMORY, Rules

@@ -11,17 +11,22 @@ from typing import Final, NamedTuple
 import msgspec
 import numpy as np
 
-from stowplan_autoscaling.experiment.backtest import backtest_of
-from stowplan_autoscaling.experiment.coverage import common_gaps, node_figures, poorly_fitted, poorly_fitted_backlogs
-from stowplan_autoscaling.experiment.wait_backtest import wait_gap
-from stowplan_autoscaling.experiment.wording import percent
-from stowplan_autoscaling.loading.limits import why_not_cleared
+from stowplan_autoscaling.experiment.amounts import percent
+from stowplan_autoscaling.experiment.confidence.backtest import backtest_of
+from stowplan_autoscaling.experiment.confidence.coverage import (
+    common_gaps,
+    node_figures,
+    poorly_fitted,
+    poorly_fitted_backlogs,
+)
+from stowplan_autoscaling.experiment.confidence.wait_backtest import wait_gap
 from stowplan_autoscaling.loading.load import LoadedSimulation
 from stowplan_autoscaling.loading.manifests import Manifest
 from stowplan_autoscaling.loading.owners import at, entries
+from stowplan_autoscaling.loading.queries.limits import why_not_cleared
 from stowplan_autoscaling.results.backtest import Backtest
 from stowplan_autoscaling.spec.gaps import NODES, applies
-from stowplan_autoscaling.terms import Term
+from stowplan_autoscaling.text.terms import Term
 
 from .evidence import Evidence
 from .figures import Demanded, Samples, lowest_request

@@ -7,16 +7,17 @@ from typing import Final
 
 from msgspec.structs import replace
 
+from stowplan_autoscaling.experiment.amounts import percent
 from stowplan_autoscaling.experiment.comparison import ComparisonReport
-from stowplan_autoscaling.experiment.wording import percent, seconds
 from stowplan_autoscaling.experiment.wording.parts import cost_range
-from stowplan_autoscaling.inputs.amounts import HOURS_PER_MONTH
+from stowplan_autoscaling.inputs.formats.amounts import HOURS_PER_MONTH
 from stowplan_autoscaling.inputs.keys import Key
 from stowplan_autoscaling.results.findings.wording import brief_of
 from stowplan_autoscaling.results.releases import RELEASES
 from stowplan_autoscaling.spec.errors import some_of
 from stowplan_autoscaling.spec.measures import family_of
-from stowplan_autoscaling.terms import Term
+from stowplan_autoscaling.text.durations import seconds
+from stowplan_autoscaling.text.terms import Term
 
 from . import sentences
 from .changes import CURRENT, TUNED, Change, batches_of

@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Iterator
 from dataclasses import replace
 
-from stowplan_autoscaling.terms import Term
+from stowplan_autoscaling.text.terms import Term
 
 from .changes import change_of
 from .evidence import Evidence

@@ -7,7 +7,7 @@ from typing import Final
 
 import numpy as np
 
-from stowplan_autoscaling.experiment.run_tables import Floats
+from stowplan_autoscaling.experiment.measures.run_tables import Floats
 from stowplan_autoscaling.results.report import ReportPart
 
 from .rules import CPU

@@ -6,12 +6,13 @@ from collections import defaultdict
 from collections.abc import Sequence
 from typing import Final
 
-from stowplan_autoscaling.answers.clauses import sentence
-from stowplan_autoscaling.experiment.wording import amount, counted, percent, seconds
+from stowplan_autoscaling.experiment.amounts import amount, counted, percent
 from stowplan_autoscaling.experiment.wording.parts import coverage_lines
 from stowplan_autoscaling.inputs.keys import Key
 from stowplan_autoscaling.spec.errors import some_of
-from stowplan_autoscaling.terms import Term
+from stowplan_autoscaling.text.clauses import sentence
+from stowplan_autoscaling.text.durations import seconds
+from stowplan_autoscaling.text.terms import Term
 
 from .changes import Change
 from .result import Note, TuningReport

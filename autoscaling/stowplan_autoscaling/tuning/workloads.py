@@ -18,25 +18,25 @@ from stowplan_autoscaling.ecosystem.workloads import WORKLOAD_KINDS
 from stowplan_autoscaling.hpa.defaults import default_hpa
 from stowplan_autoscaling.inputs.keys import CONVERTED, Key
 from stowplan_autoscaling.inputs.replica_bounds import bounds_of
+from stowplan_autoscaling.loading.admission.mutations import mutations_of
+from stowplan_autoscaling.loading.admission.vertical import verticals_of
 from stowplan_autoscaling.loading.changed_fields import rolls_out
-from stowplan_autoscaling.loading.checks.autoscalers import autoscaler_of
-from stowplan_autoscaling.loading.checks.pool_use import pod_of
-from stowplan_autoscaling.loading.downward import ResourceRead, reads_of
 from stowplan_autoscaling.loading.load import LoadedSimulation, add_objects
-from stowplan_autoscaling.loading.managers import reconciler_of
 from stowplan_autoscaling.loading.manifests import Files, Manifest, Manifests
-from stowplan_autoscaling.loading.mutations import mutations_of
 from stowplan_autoscaling.loading.owners import Owners, at, entries, owner_of, selects, target_of, template_of
-from stowplan_autoscaling.loading.placeholders import placeholders_of
+from stowplan_autoscaling.loading.queries.placeholders import placeholders_of
 from stowplan_autoscaling.loading.queue_workers import accepted_waits
 from stowplan_autoscaling.loading.typed import typed_object
-from stowplan_autoscaling.loading.vertical import verticals_of
+from stowplan_autoscaling.loading.workloads.autoscalers import autoscaler_of
+from stowplan_autoscaling.loading.workloads.downward import ResourceRead, reads_of
+from stowplan_autoscaling.loading.workloads.managers import reconciler_of
+from stowplan_autoscaling.loading.workloads.pool_use import pod_of
 from stowplan_autoscaling.spec.cluster import Task
 from stowplan_autoscaling.spec.demand import Demand
 from stowplan_autoscaling.spec.selection import check_selection, is_selected
 from stowplan_autoscaling.spec.simulation import SimulationSpec
 from stowplan_autoscaling.spec.timeline import GONE
-from stowplan_autoscaling.terms import Term
+from stowplan_autoscaling.text.terms import Term
 from stowplan_scheduler.defaulting import default_pod
 from stowplan_scheduler.objects import Container, Pod
 

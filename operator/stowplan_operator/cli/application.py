@@ -14,7 +14,7 @@ from typing import IO, Any, NoReturn
 
 import click
 
-from stowplan_autoscaling.one_line import one_line
+from stowplan_autoscaling.text.one_line import one_line
 
 from .options.full_help import wants_full_help
 

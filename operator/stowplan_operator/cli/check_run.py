@@ -11,10 +11,10 @@ from pathlib import Path
 
 import click
 
-from stowplan_autoscaling.experiment.wording import seconds as in_words
-from stowplan_autoscaling.inputs.atomic import replacing
 from stowplan_autoscaling.inputs.errors import InputError
-from stowplan_autoscaling.one_line import one_line
+from stowplan_autoscaling.inputs.formats.atomic import replacing
+from stowplan_autoscaling.text.durations import seconds as in_words
+from stowplan_autoscaling.text.one_line import one_line
 from stowplan_operator.api.connection import Connection
 from stowplan_operator.planning.sources import NOT_FOUND, PrometheusSource
 from stowplan_operator.prometheus import Client, PrometheusError, QueryError, SettingsError

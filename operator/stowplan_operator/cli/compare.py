@@ -6,7 +6,7 @@ from typing import TYPE_CHECKING
 
 import click
 
-from stowplan_autoscaling.answers.gates import CostLimit
+from stowplan_autoscaling.spec.gate_conditions import CostLimit
 
 from .options.extenders import extender_options
 from .options.gate import fail_on_option, max_cost_increase_option

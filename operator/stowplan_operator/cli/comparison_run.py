@@ -14,10 +14,10 @@ from typing import TYPE_CHECKING
 
 import click
 
-from stowplan_autoscaling.answers.blocks import Listing
-from stowplan_autoscaling.answers.clauses import sentence
 from stowplan_autoscaling.inputs.errors import InputError
-from stowplan_autoscaling.one_line import one_line
+from stowplan_autoscaling.text.blocks import Listing
+from stowplan_autoscaling.text.clauses import sentence
+from stowplan_autoscaling.text.one_line import one_line
 from stowplan_operator.planning.driver import answered
 from stowplan_operator.planning.question import Listener, Question
 
@@ -32,7 +32,7 @@ from .stopping import Stop, stop_on_signals
 if TYPE_CHECKING:
     from stowplan_autoscaling.drills import DrillReport
     from stowplan_autoscaling.experiment import ComparisonReport, Executor, Plan
-    from stowplan_autoscaling.experiment.runner import Progress
+    from stowplan_autoscaling.experiment.executors.runner import Progress
     from stowplan_autoscaling.experiment.wording.repeating import Asked
     from stowplan_operator.planning import Prepared
 
@@ -166,7 +166,7 @@ class _Terminal(Listener):
         self.note("the whole cluster runs now, and decides")
 
     def written(self, written: Prepared) -> None:
-        from stowplan_autoscaling.fitting.migration import POOLS_FILE
+        from stowplan_autoscaling.fitting.migration.candidate import POOLS_FILE
         from stowplan_autoscaling.fitting.output import DATA
 
         quiet, root = self.showing.quiet, Path(written.source).parent
@@ -249,7 +249,7 @@ def _run_errors(showing: Showing, root: str) -> Iterator[None]:
     """Turn the errors of runs into Failure, after showing what is finished."""
     from stowplan_autoscaling.drills.runs import StoppedError
     from stowplan_autoscaling.experiment import ExecutorError, Failures, WorkerLostError
-    from stowplan_autoscaling.experiment.runner import RunFailedError
+    from stowplan_autoscaling.experiment.executors.runner import RunFailedError
 
     try:
         yield
@@ -329,7 +329,7 @@ def _kept(report: ComparisonReport, root: str) -> str:
 
 def _write_parquet(report: ComparisonReport, root: str) -> None:
     """Write Parquet files for the runs that have none yet."""
-    from stowplan_autoscaling.experiment.parquet import write_comparison_parquet
+    from stowplan_autoscaling.experiment.storage.parquet import write_comparison_parquet
 
     write_comparison_parquet(report, root)
 
@@ -359,7 +359,7 @@ def _warn_of_old_page(showing: Showing, root: str) -> None:
 
 def _damage(report: ComparisonReport, root: str) -> str:
     """Describe the damage to the runs' tables, or return "" if there is none."""
-    from stowplan_autoscaling.experiment.run_tables import DamagedTableError, check_tables
+    from stowplan_autoscaling.experiment.measures.run_tables import DamagedTableError, check_tables
 
     for candidate in report.candidates:
         for run in candidate.runs:
@@ -410,13 +410,13 @@ def _show(report: ComparisonReport, showing: Showing, root: str, page: str) -> N
             patches = None
             if report.nodes:
                 # An answer from the diff alone must not wait for this import.
-                from stowplan_autoscaling.experiment.fix_patches import fix_patches
+                from stowplan_autoscaling.experiment.fixes.patches import fix_patches
 
                 patches = fix_patches(report, root)
             answer = answer_of(report, options=showing.input_options, patches=patches, asked=asked)
             print_answer(answer, sys.stdout, {"map" if report.nodes else "report": page} if page else {"results": root})
     elif showing.output == "markdown":
-        from stowplan_autoscaling.answers.markdown import markdown
+        from stowplan_autoscaling.text.markdown import markdown
 
         click.echo(markdown(answer_of(report)).encode(), nl=False)
     else:
@@ -425,8 +425,8 @@ def _show(report: ComparisonReport, showing: Showing, root: str, page: str) -> N
 
 def _show_drills(report: DrillReport, showing: Showing) -> None:
     """Print the drills above the answer, or on standard error if the output is a document for programs."""
-    from stowplan_autoscaling.answers.markdown import markdown
     from stowplan_autoscaling.drills.answer import answer_of
+    from stowplan_autoscaling.text.markdown import markdown
 
     from .output.answer import print_answer
 

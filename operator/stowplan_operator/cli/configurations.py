@@ -89,7 +89,7 @@ def _check_extenders(path: str, config: KubeSchedulerConfiguration, functions: M
 def _read(path: str, traits: Mapping[str, PluginTraits]) -> KubeSchedulerConfiguration:
     from stowplan_autoscaling.inputs.errors import InputError
     from stowplan_autoscaling.inputs.scheduler_files import configuration_text
-    from stowplan_autoscaling.one_line import one_line
+    from stowplan_autoscaling.text.one_line import one_line
     from stowplan_scheduler.config import ConfigurationError, load_configuration_text
 
     try:
@@ -118,8 +118,8 @@ def hint(text: str, traits: Mapping[str, PluginTraits]) -> str:
 
 def read_text(path: str) -> str:
     """The text of a file, or of standard input for -. Raises BadInput."""
-    from stowplan_autoscaling.inputs.encoding import to_utf8
     from stowplan_autoscaling.inputs.errors import InputError
+    from stowplan_autoscaling.inputs.formats.encoding import to_utf8
 
     if path == STDIN and sys.stdin is None:
         raise BadInput("standard input is closed")

@@ -11,19 +11,19 @@ from typing import Any, Final
 
 import click
 
-from stowplan_autoscaling.answers.markdown import markdown
 from stowplan_autoscaling.drills import DrillReport, Settings
 from stowplan_autoscaling.drills.answer import Asked, answer_of
 from stowplan_autoscaling.drills.runs import Runs, StoppedError
 from stowplan_autoscaling.experiment import Executor, ExecutorError, WorkerLostError
-from stowplan_autoscaling.experiment.runner import RunFailedError
+from stowplan_autoscaling.experiment.executors.runner import RunFailedError
 from stowplan_autoscaling.inputs.errors import InputError
 from stowplan_autoscaling.loading.load import read_document
 from stowplan_autoscaling.loading.manifests import Files
 from stowplan_autoscaling.loading.owners import at, entries
-from stowplan_autoscaling.one_line import one_line
 from stowplan_autoscaling.spec.run import DRILLS
 from stowplan_autoscaling.spec.simulation import KIND
+from stowplan_autoscaling.text.markdown import markdown
+from stowplan_autoscaling.text.one_line import one_line
 from stowplan_operator.garbage import relax_collector
 from stowplan_operator.planning import Proposal, tripped
 from stowplan_operator.planning.drilling import PAGE, drilled, edited_example, write_page

@@ -65,7 +65,7 @@ def write_all_examples(directory: Path) -> None:
 
 
 def _copy(source: Path, names: Collection[str | Path], directory: Path) -> None:
-    from stowplan_autoscaling.inputs.atomic import replacing
+    from stowplan_autoscaling.inputs.formats.atomic import replacing
 
     contents = {directory / name: (source / name).read_bytes() for name in names}
     try:

@@ -18,9 +18,9 @@ from stowplan_autoscaling.edits.repository.rendering import shown_path
 from stowplan_autoscaling.edits.repository.values import Merge
 from stowplan_autoscaling.edits.repository.values_file import Target
 from stowplan_autoscaling.inputs.errors import InputError
+from stowplan_autoscaling.inputs.formats.yaml_writer import dumped
 from stowplan_autoscaling.inputs.keys import Key
-from stowplan_autoscaling.inputs.yaml_writer import dumped
-from stowplan_autoscaling.one_line import one_line
+from stowplan_autoscaling.text.one_line import one_line
 from stowplan_autoscaling.tuning.merge_answer import merge_headline, merge_warnings, not_edited
 
 from .application import BadInput, Failure, reader_may_leave

@@ -134,12 +134,12 @@ def operator(
     import re
     import signal
 
-    from stowplan_operator.handlers.groups import CHILD, DEPLOYMENT, NO_RUNTIME, LeaseTimes
     from stowplan_operator.handlers.operator_process import Operator, OperatorOptions, run_operator
     from stowplan_operator.handlers.self_check import NotReadyError
     from stowplan_operator.handlers.simulations.settings import SimulationSettings
     from stowplan_operator.handlers.term import KopfEndedError
-    from stowplan_operator.handlers.worker_pod import read_worker_pod
+    from stowplan_operator.handlers.workers.groups import CHILD, DEPLOYMENT, NO_RUNTIME, LeaseTimes
+    from stowplan_operator.handlers.workers.worker_pod import read_worker_pod
     from stowplan_operator.resources.names import DNS_LABEL, DNS_SUBDOMAIN
     from stowplan_operator.worker.logs import set_up_logging
 

@@ -9,11 +9,11 @@ from typing import TYPE_CHECKING, Any
 
 import click
 
-from stowplan_autoscaling.answers.blocks import Answer, Listing, Paragraph
-from stowplan_autoscaling.answers.markdown import markdown
 from stowplan_autoscaling.inputs.errors import InputError
-from stowplan_autoscaling.inputs.sources import STDIN
-from stowplan_operator.planning.change import Proposal
+from stowplan_autoscaling.inputs.formats.sources import STDIN
+from stowplan_autoscaling.text.blocks import Answer, Listing, Paragraph
+from stowplan_autoscaling.text.markdown import markdown
+from stowplan_operator.planning.proposal.change import Proposal
 from stowplan_operator.planning.question import Question
 
 from .comparison_run import BadFile, Showing, ask, executor_of

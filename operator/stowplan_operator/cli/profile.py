@@ -6,7 +6,7 @@ from typing import TYPE_CHECKING, Any
 
 import click
 
-from stowplan_autoscaling.one_line import one_line
+from stowplan_autoscaling.text.one_line import one_line
 from stowplan_operator.net import UrlRules
 
 from .application import BadInput, reader_may_leave
@@ -213,7 +213,7 @@ def lint(ctx: click.Context, files: tuple[str, ...], output: str, resolve_urls: 
       2  a file cannot be read, or is of another kind
     """  # noqa: D301 - click looks for the character \b
     from stowplan_autoscaling.inputs.errors import InputError
-    from stowplan_autoscaling.inputs.sources import find_files
+    from stowplan_autoscaling.inputs.formats.sources import find_files
     from stowplan_operator.resources.lint import lint as all_findings
 
     from .configurations import third_party_plugins
@@ -321,7 +321,7 @@ def _print_value(value: Mapping[str, Any], output: str) -> None:
 
         text = json.dumps(value, indent=2, ensure_ascii=False) + "\n"
     else:
-        from stowplan_autoscaling.inputs.yaml_writer import dumped
+        from stowplan_autoscaling.inputs.formats.yaml_writer import dumped
 
         text = dumped(value, allow_unicode=True).decode()
     click.echo(text.encode(), nl=False)

@@ -15,9 +15,9 @@ import click
 
 from stowplan_autoscaling.edits.component import Components
 from stowplan_autoscaling.edits.folders import PATCHES_FOLDER, UNDO_FOLDER
-from stowplan_autoscaling.inputs.atomic import replacing
 from stowplan_autoscaling.inputs.errors import InputError
-from stowplan_autoscaling.one_line import one_line
+from stowplan_autoscaling.inputs.formats.atomic import replacing
+from stowplan_autoscaling.text.one_line import one_line
 from stowplan_autoscaling.tuning.merge_answer import merge_answer
 from stowplan_operator.api.call import Call
 from stowplan_operator.api.client import ApiClient

@@ -11,7 +11,7 @@ from typing import TYPE_CHECKING
 
 import click
 
-from stowplan_autoscaling.one_line import one_line
+from stowplan_autoscaling.text.one_line import one_line
 
 from .application import BadInput, Failure
 from .options.extenders import PARAMETERS, extender_options

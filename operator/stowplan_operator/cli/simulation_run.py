@@ -11,8 +11,8 @@ from typing import TYPE_CHECKING, Protocol
 
 import click
 
-from stowplan_autoscaling.answers.durations import clock
-from stowplan_autoscaling.one_line import one_line
+from stowplan_autoscaling.text.durations import clock
+from stowplan_autoscaling.text.one_line import one_line
 
 from .application import BadInput, Failure, reader_may_leave
 from .options.types import check_parquet

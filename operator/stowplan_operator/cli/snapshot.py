@@ -12,7 +12,7 @@ from typing import Any
 
 import click
 
-from stowplan_autoscaling.one_line import one_line
+from stowplan_autoscaling.text.one_line import one_line
 
 from .application import BadInput, Failure
 from .options.groups import GroupedCommand
@@ -109,7 +109,7 @@ def _write_snapshot(file: str, options: Mapping[str, Any]) -> None:
 
 def _write_recording(file: str, options: Mapping[str, Any]) -> None:
     from stowplan_autoscaling.fitting.output import duration, timestamp
-    from stowplan_autoscaling.inputs.atomic import replacing
+    from stowplan_autoscaling.inputs.formats.atomic import replacing
     from stowplan_operator.planning import Inputs
     from stowplan_operator.planning.recorder import record, recorded_window
     from stowplan_operator.recording import anonymized, write_recording

@@ -14,8 +14,8 @@ from stowplan_scheduler import __version__
 
 from .conditions import conditions_of
 from .names import KINDS
+from .node_pools.metrics import PoolMetrics
 from .objects import Objects
-from .pool_metrics import PoolMetrics
 
 _BUCKETS: Final = (0.001, 0.0025, 0.005, 0.01, 0.025, 0.05, 0.1, 0.25, 0.5, 1.0, 2.5)
 

@@ -10,9 +10,9 @@ import sys
 from collections.abc import Callable, Iterable
 from typing import Final
 
-from .choosing import ProblemError
 from .model_status import ModelVerdict, VerdictKey, verdict_key
 from .observed import Observed, text
+from .profiles.choosing import ProblemError
 
 log = logging.getLogger("stowplan.operator.models")
 

@@ -21,9 +21,9 @@ from stowplan_autoscaling.loading.load import check_simulation, parse_simulation
 from stowplan_operator.pools.definition import checked
 from stowplan_operator.simulations.files import OwnFiles
 
-from .choosing import ProblemError
 from .names import API_VERSION, NODE_POOL, SIMULATION
 from .observed import mapping
+from .profiles.choosing import ProblemError
 
 MEMORY_BYTES: Final = 2 << 30
 """A simulation of 5,000 nodes and 100,000 pods takes less."""

@@ -4,8 +4,8 @@ from __future__ import annotations
 
 from dataclasses import dataclass
 
-from .choosing import ProblemError
 from .observed import Observed
+from .profiles.choosing import ProblemError
 
 VerdictKey = tuple[str, str, int]
 """Kind, UID and generation."""

@@ -30,22 +30,22 @@ from stowplan_operator.serving import Pages, PageServer
 from stowplan_scheduler.config.defaults import DEFAULT_SCHEDULER_NAME
 from stowplan_scheduler.framework.handle import PluginFactory
 
-from .child_metrics import child_metrics
-from .children import ChildSettings, ChildWorkers
-from .compiling import ProfileCompiler
 from .conditions import conditions_of
-from .deployments import DeployedWorkers, DeploymentSettings
-from .group_leases import release_lease
-from .groups import CHILD, DEPLOYMENT, NO_RUNTIME, GroupSettings, LeaseTimes
 from .metrics import OperatorMetrics
 from .names import COMPONENT, KINDS, LEASE
 from .objects import Objects
-from .runtimes import Runtime, Runtimes
+from .profiles.compiling import ProfileCompiler
 from .self_check import check_cluster
 from .simulations.metrics import SimulationMetrics
 from .simulations.service import SimulationService
 from .simulations.settings import SimulationSettings
 from .term import Term, TermSettings
+from .workers.child_metrics import child_metrics
+from .workers.children import ChildSettings, ChildWorkers
+from .workers.deployments import DeployedWorkers, DeploymentSettings
+from .workers.group_leases import release_lease
+from .workers.groups import CHILD, DEPLOYMENT, NO_RUNTIME, GroupSettings, LeaseTimes
+from .workers.runtimes import Runtime, Runtimes
 
 log = logging.getLogger("stowplan.operator")
 

@@ -19,10 +19,6 @@ from typing import Any, Final
 
 from stowplan_operator.resources.profile_status import NO_SCHEDULER
 
-from .accepted import Accepted, Memory
-from .choosing import Compiler, Hold, Verdict, choose
-from .figures import NAMES, figures_due_at
-from .groups import NO_RUNTIME, GroupPlan, GroupSettings, plan_groups
 from .model_status import ModelVerdict, VerdictKey
 from .names import (
     FINISHED,
@@ -36,12 +32,16 @@ from .names import (
     UNSERVED,
 )
 from .observed import Observed, WorkerReport, entries, mapping
-from .profile_status import Surroundings, profile_status, stopped_fields
+from .profiles.accepted import Accepted, Memory
+from .profiles.choosing import Compiler, Hold, Verdict, choose
+from .profiles.figures import NAMES, figures_due_at
+from .profiles.status import Surroundings, profile_status, stopped_fields
+from .profiles.unserved import why_unserved
+from .profiles.url_verdicts import UrlVerdicts, is_looked_up
 from .simulations.planning import SimulationPlan, Work
 from .simulations.runs import Known
 from .transitions import Happening, happenings
-from .unserved import why_unserved
-from .url_verdicts import UrlVerdicts, is_looked_up
+from .workers.groups import NO_RUNTIME, GroupPlan, GroupSettings, plan_groups
 
 _OWN_FIELDS: Final = (
     "observedGeneration",

@@ -25,26 +25,26 @@ from stowplan_operator.net import DEFAULT_RULES, UrlRules
 from stowplan_operator.pools.settings import PoolSettings
 from stowplan_operator.resources.url_checks import urls_in
 
-from .choosing import Compiler
-from .group_leases import GroupLeases
-from .groups import CHILD, GroupSettings
 from .kopf_thread import KindGoneError, KopfThread
 from .listing import OURS, list_all
-from .memory_store import MemoryStore
 from .metrics import OperatorMetrics
 from .model_checking import ModelChecking
 from .names import KINDS, NODE_POOL, PROFILE, SIMULATION
-from .node_pools import NodePools
+from .node_pools.running import NodePools
 from .objects import Objects
 from .observed import text
+from .profiles.choosing import Compiler
+from .profiles.memory_store import MemoryStore
+from .profiles.url_checking import UrlChecking
 from .reconcile import Desired, Situation, reconcile, shutdown_statuses
-from .runtimes import Runtime
 from .simulations.runs import Known
 from .simulations.service import SimulationService
 from .simulations.status import asks_to_run
 from .survey import Survey
-from .url_checking import UrlChecking
 from .work_queue import WorkQueue
+from .workers.group_leases import GroupLeases
+from .workers.groups import CHILD, GroupSettings
+from .workers.runtimes import Runtime
 from .writing import StatusWriter
 
 log = logging.getLogger("stowplan.operator")

@@ -12,23 +12,25 @@ from stowplan_autoscaling.lazy import lazy_exports
 if TYPE_CHECKING:
     from stowplan_operator.prometheus import PrometheusError
 
-    from .change import Proposal
     from .drilling import drill
     from .driver import plan
     from .gate import statuses_of, tripped
+    from .proposal.change import Proposal
     from .sources import Cluster, Inputs, PrometheusSource, Sources
     from .steps import Prepared, fit_simulation, prepared
     from .tuning import Tuning, tune
 else:
     __getattr__ = lazy_exports(
         __name__,
-        change="Proposal",
-        drilling="drill",
-        driver="plan",
-        gate="statuses_of tripped",
-        sources="Cluster Inputs PrometheusSource Sources",
-        steps="PrometheusError Prepared fit_simulation prepared",
-        tuning="Tuning tune",
+        {
+            "proposal.change": "Proposal",
+            "drilling": "drill",
+            "driver": "plan",
+            "gate": "statuses_of tripped",
+            "sources": "Cluster Inputs PrometheusSource Sources",
+            "steps": "PrometheusError Prepared fit_simulation prepared",
+            "tuning": "Tuning tune",
+        },
     )
 
 __all__ = [

@@ -12,7 +12,6 @@ from typing import Any, Final
 
 import msgspec
 
-from stowplan_autoscaling.answers.markdown import markdown
 from stowplan_autoscaling.drills.advice import worse_losses
 from stowplan_autoscaling.drills.runs import StoppedError
 from stowplan_autoscaling.edits.component import Components
@@ -22,14 +21,15 @@ from stowplan_autoscaling.edits.origins import rollouts_of
 from stowplan_autoscaling.edits.undo import Prediction
 from stowplan_autoscaling.experiment import ComparisonReport, Executor, LocalExecutor, compare, plan_of
 from stowplan_autoscaling.experiment.comparison import COMPARISON_FILE, TABLE_FILE, read_comparison
+from stowplan_autoscaling.experiment.executors.runner import Progress
 from stowplan_autoscaling.experiment.plan import FIRST_SEEDS, MOST_SEEDS
-from stowplan_autoscaling.experiment.runner import Progress
-from stowplan_autoscaling.experiment.writing import write_comparison
+from stowplan_autoscaling.experiment.storage.writing import write_comparison
 from stowplan_autoscaling.fitting.directory import HEADER, SIMULATION_FILE, write_files
-from stowplan_autoscaling.inputs.amounts import HOURS_PER_MONTH
-from stowplan_autoscaling.inputs.yaml_writer import dumped
+from stowplan_autoscaling.inputs.formats.amounts import HOURS_PER_MONTH
+from stowplan_autoscaling.inputs.formats.yaml_writer import dumped
 from stowplan_autoscaling.results.folder import replace_file
 from stowplan_autoscaling.results.report import report_bytes
+from stowplan_autoscaling.text.markdown import markdown
 from stowplan_autoscaling.tuning import Budget, Search, Trials, TuningReport, result_of
 from stowplan_autoscaling.tuning.answer import answer_of
 from stowplan_autoscaling.tuning.changes import TUNED, Change

@@ -15,21 +15,21 @@ from typing import TYPE_CHECKING, Final
 
 import msgspec
 
+from stowplan_autoscaling.experiment.aggregation.reviewing import with_figures
 from stowplan_autoscaling.experiment.comparison import ComparisonReport, Scope
-from stowplan_autoscaling.experiment.directory import claimed
-from stowplan_autoscaling.experiment.reviewing import with_figures
-from stowplan_autoscaling.experiment.writing import write_comparison
+from stowplan_autoscaling.experiment.storage.directory import claimed
+from stowplan_autoscaling.experiment.storage.writing import write_comparison
 from stowplan_autoscaling.inputs.errors import InputError
 
-from .change import Proposal, ProposedChange
 from .gate import cost_objections, statuses_of, tripped
+from .proposal.change import Proposal, ProposedChange
 from .question import Answer, Listener, Question, TuningAnswer, TuningOptions
 from .without_runs import write_answer
 
 if TYPE_CHECKING:
     from stowplan_autoscaling.drills import DrillReport
     from stowplan_autoscaling.experiment import Executor, Plan
-    from stowplan_autoscaling.experiment.runner import Progress
+    from stowplan_autoscaling.experiment.executors.runner import Progress
     from stowplan_autoscaling.experiment.short_runs import ShortRuns
 
     from .present import Present
@@ -173,7 +173,7 @@ class _Driver:
         return self._with_predictions(self._simulated(written), proposed)
 
     def _answer_without_replay(self, source: str, present: Present) -> Answer:
-        from stowplan_autoscaling.experiment.fix_patches import write_fix_patches
+        from stowplan_autoscaling.experiment.fixes.patches import write_fix_patches
 
         loaded = self.loaded(source)
         report = self.without_replay(loaded, present)
@@ -226,7 +226,7 @@ class _Driver:
         return describe_cluster(loaded, suspects, runs, present.capacities)
 
     def _with_tried_fixes(self, loaded: Plan, report: ComparisonReport, progress: Progress) -> ComparisonReport:
-        from stowplan_autoscaling.experiment.fix_run import with_tried_fixes
+        from stowplan_autoscaling.experiment.fixes.trials import with_tried_fixes
         from stowplan_autoscaling.experiment.wording.finding_order import without_small_edits
 
         if self._present is None:
@@ -345,7 +345,7 @@ class _Driver:
 
     def _preview(self, loaded: Plan, executor: Executor) -> None:
         """Show the answer of the small run if it has one. The whole cluster decides."""
-        from stowplan_autoscaling.experiment.executor import Silent
+        from stowplan_autoscaling.experiment.executors.executor import Silent
         from stowplan_autoscaling.experiment.small_run.running import NeedsWholeClusterError
 
         from .quick import small_answer
@@ -357,8 +357,8 @@ class _Driver:
 
     def _preview_cluster(self, loaded: Plan, present: Present) -> None:
         """Show the answer without a replay. If its run fails, the replay says why."""
-        from stowplan_autoscaling.experiment.fix_run import without_commands
-        from stowplan_autoscaling.experiment.runner import RunFailedError
+        from stowplan_autoscaling.experiment.executors.runner import RunFailedError
+        from stowplan_autoscaling.experiment.fixes.trials import without_commands
 
         with suppress(RunFailedError, InputError):
             report = self._described(loaded, present)

@@ -8,11 +8,11 @@ from __future__ import annotations
 from collections.abc import Collection, Iterable, Iterator
 from typing import Final, get_args
 
+from stowplan_autoscaling.experiment.amounts import money, share_of
 from stowplan_autoscaling.experiment.comparison import CandidateReport, ComparisonReport, Rank, Status
 from stowplan_autoscaling.experiment.judging.later_cost import cost_rulings
 from stowplan_autoscaling.experiment.judging.outcomes import COSTS
-from stowplan_autoscaling.experiment.wording import money, share_of
-from stowplan_autoscaling.experiment.wording.profiles import ONCE_REPLACED
+from stowplan_autoscaling.results.releases import ONCE_REPLACED
 from stowplan_autoscaling.results.review import RebuiltComparison
 
 HARM: Final = "harm"

@@ -7,7 +7,7 @@ from typing import TYPE_CHECKING
 
 from stowplan_autoscaling.drills.advice import worse_losses
 from stowplan_autoscaling.experiment.comparison import Ruling
-from stowplan_autoscaling.fitting.migration import is_migration
+from stowplan_autoscaling.fitting.migration.candidate import is_migration
 from stowplan_autoscaling.inputs.keys import Key
 
 if TYPE_CHECKING:

@@ -9,14 +9,14 @@ from functools import partial
 from pathlib import Path
 
 from stowplan_autoscaling.experiment import Plan
-from stowplan_autoscaling.experiment.recorded_costs import Capacity
 from stowplan_autoscaling.experiment.short_runs import SHORT_RUN, ShortRuns
+from stowplan_autoscaling.experiment.today.recorded_costs import Capacity
 from stowplan_autoscaling.fitting import Change, History, Settings, Signal, fit, write_directory
 from stowplan_autoscaling.fitting.history import largest
+from stowplan_autoscaling.fitting.lookback.windows import history_since
 from stowplan_autoscaling.fitting.output import Output
+from stowplan_autoscaling.fitting.quality.trust import trimmed
 from stowplan_autoscaling.fitting.snapshot import Object
-from stowplan_autoscaling.fitting.trust import trimmed
-from stowplan_autoscaling.fitting.windows import history_since
 from stowplan_autoscaling.inputs.errors import InputError
 
 from .steps import Prepared

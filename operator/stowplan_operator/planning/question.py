@@ -7,15 +7,15 @@ from contextlib import contextmanager
 from dataclasses import dataclass, field
 from typing import TYPE_CHECKING, Final
 
-from stowplan_autoscaling.answers.gates import CostLimit
+from stowplan_autoscaling.spec.gate_conditions import CostLimit
 
-from .change import Proposal
+from .proposal.change import Proposal
 
 if TYPE_CHECKING:
     from stowplan_autoscaling.drills import DrillReport
     from stowplan_autoscaling.drills import Settings as DrillSettings
     from stowplan_autoscaling.experiment import ComparisonReport, Executor, Plan
-    from stowplan_autoscaling.experiment.runner import Progress
+    from stowplan_autoscaling.experiment.executors.runner import Progress
     from stowplan_autoscaling.extenders import ExtenderFunction
     from stowplan_autoscaling.tuning import Budget, Rules, TuningReport
     from stowplan_scheduler.framework.handle import PluginFactory
@@ -164,6 +164,6 @@ class TuningAnswer:
 
 def _silent() -> Progress:
     # That module imports the engine, which a question that the diff decides does not need.
-    from stowplan_autoscaling.experiment.executor import Silent
+    from stowplan_autoscaling.experiment.executors.executor import Silent
 
     return Silent()

@@ -8,10 +8,9 @@ from typing import Final
 
 from msgspec.structs import replace
 
-from stowplan_autoscaling.answers.gates import CostLimit
 from stowplan_autoscaling.experiment import ComparisonReport, Executor, Failures, LocalExecutor, Plan
-from stowplan_autoscaling.experiment.executor import Listener
-from stowplan_autoscaling.experiment.runner import InProcess
+from stowplan_autoscaling.experiment.executors.executor import Listener
+from stowplan_autoscaling.experiment.executors.runner import InProcess
 from stowplan_autoscaling.experiment.small_run.running import (
     MOST_OF_CLUSTER,
     NeedsWholeClusterError,
@@ -19,6 +18,7 @@ from stowplan_autoscaling.experiment.small_run.running import (
     small_run,
 )
 from stowplan_autoscaling.kernel import MINUTE
+from stowplan_autoscaling.spec.gate_conditions import CostLimit
 
 from .gate import HARM, NO_BACKTEST, cost_objections, statuses_of, tripped
 from .question import Question

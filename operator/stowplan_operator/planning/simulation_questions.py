@@ -6,16 +6,16 @@ from dataclasses import replace
 from pathlib import Path
 from typing import Final
 
-from stowplan_autoscaling.answers.gates import CostLimit
 from stowplan_autoscaling.inputs.errors import FieldError, InputError
-from stowplan_autoscaling.inputs.yaml_reader import read_yaml
+from stowplan_autoscaling.inputs.formats.yaml_reader import read_yaml
 from stowplan_autoscaling.loading.load import parse_simulation, read_document
 from stowplan_autoscaling.loading.manifests import Files
 from stowplan_autoscaling.loading.owners import at
+from stowplan_autoscaling.spec.gate_conditions import CostLimit
 from stowplan_autoscaling.spec.simulation import SimulationSpec
 
-from .change import Proposal
-from .edits.patch_files import is_kustomization
+from .proposal.change import Proposal
+from .proposal.overrides.patch_files import is_kustomization
 from .question import Question
 
 _MANIFESTS: Final = "spec.change.manifests"

@@ -17,13 +17,13 @@ from stowplan_autoscaling.fitting.output import Output
 from stowplan_autoscaling.fitting.simulation import candidate_of
 from stowplan_autoscaling.fitting.snapshot import Object
 from stowplan_autoscaling.inputs import config_maps
+from stowplan_autoscaling.inputs.formats.yaml_writer import dumped
 from stowplan_autoscaling.inputs.scheduler_files import in_v1
-from stowplan_autoscaling.inputs.yaml_writer import dumped
 from stowplan_autoscaling.loading.load import LoadedSimulation, load_document
 from stowplan_autoscaling.loading.manifests import Files, Manifests
 from stowplan_autoscaling.loading.owners import at
-from stowplan_autoscaling.loading.running_schedulers import running_schedulers, with_snapshot_data
-from stowplan_autoscaling.loading.schedulers import users_of
+from stowplan_autoscaling.loading.schedulers.assigning import users_of
+from stowplan_autoscaling.loading.schedulers.running import running_schedulers, with_snapshot_data
 from stowplan_autoscaling.spec.run import OF_OPERATOR
 from stowplan_autoscaling.spec.simulation import API_VERSION, KIND
 from stowplan_autoscaling.tuning.document import relocated
@@ -32,7 +32,7 @@ from stowplan_operator.snapshot.redaction import redact
 from stowplan_scheduler.defaulting import DEFAULT_SCHEDULER_NAME
 from stowplan_scheduler.framework.handle import PluginFactory
 
-from .scheduler_baseline import read_scheduler_config
+from .proposal.scheduler_baseline import read_scheduler_config
 from .sources import Cluster, Report, Sources, silent
 
 _OBJECT_FIELDS: Final = ("objects", "files", "snapshot")

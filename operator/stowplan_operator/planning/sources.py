@@ -13,8 +13,8 @@ from typing import Final
 from stowplan_autoscaling.ecosystem.workloads import kinds_that
 from stowplan_autoscaling.fitting import Change, History, Settings, fit, read_objects
 from stowplan_autoscaling.fitting.kept import KeptFit
-from stowplan_autoscaling.fitting.lookback import LongHistory, days_of
-from stowplan_autoscaling.fitting.prices import PRICE_SIGNALS
+from stowplan_autoscaling.fitting.lookback.reducing import LongHistory, days_of
+from stowplan_autoscaling.fitting.nodes.prices import PRICE_SIGNALS
 from stowplan_autoscaling.fitting.simulation import LastSnapshot
 from stowplan_autoscaling.fitting.snapshot import Object, dig
 from stowplan_autoscaling.fitting.snapshot_cost import snapshot_cost
@@ -41,9 +41,9 @@ from stowplan_operator.snapshot.redaction import redact_dump
 from stowplan_operator.snapshot.writing import SnapshotResult
 from stowplan_scheduler.plugins.registry import load_third_party
 
+from .proposal.scheduler_baseline import read_scheduler_config, with_scheduler_config
+from .proposal.scheduler_documents import SchedulerDocument
 from .question import DEFAULT_LOOKBACK
-from .scheduler_baseline import read_scheduler_config, with_scheduler_config
-from .scheduler_documents import SchedulerDocument
 
 NOT_FOUND: Final = "no Prometheus was found. Name it with --prometheus-url or --prometheus-service"
 SHORTEST_HISTORY: Final = 300

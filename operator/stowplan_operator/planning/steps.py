@@ -11,15 +11,15 @@ from tempfile import TemporaryDirectory
 from typing import Final
 
 from stowplan_autoscaling.experiment import ComparisonReport, plan_of
-from stowplan_autoscaling.experiment.directory import claimed
+from stowplan_autoscaling.experiment.checks.static import static_findings
 from stowplan_autoscaling.experiment.plan import FIRST_SEEDS
-from stowplan_autoscaling.experiment.static_checks import static_findings
+from stowplan_autoscaling.experiment.storage.directory import claimed
 from stowplan_autoscaling.fitting import Change, History, Settings, claim_directory, write_directory
 from stowplan_autoscaling.fitting.directory import HEADER, SIMULATION_FILE
 from stowplan_autoscaling.fitting.kept import KeptFit
 from stowplan_autoscaling.fitting.simulation import CURRENT, PROPOSED
 from stowplan_autoscaling.fitting.snapshot import Object
-from stowplan_autoscaling.fitting.timeline import templates_in
+from stowplan_autoscaling.fitting.timeline.writing import templates_in
 from stowplan_autoscaling.inputs.errors import InputError
 from stowplan_autoscaling.loading.load import load_simulation
 from stowplan_autoscaling.loading.manifests import Files
@@ -34,7 +34,7 @@ from stowplan_operator.snapshot import SnapshotError
 from stowplan_scheduler.framework.handle import PluginFactory
 from stowplan_scheduler.plugins.registry import load_third_party
 
-from .change import Proposal, ProposedChange
+from .proposal.change import Proposal, ProposedChange
 from .recorder import keep_recording
 from .sources import Cluster, Inputs, Report, Sources, silent
 from .without_runs import answer_from, remove_answer, write_answer

@@ -15,13 +15,13 @@ from typing import Any, Final, NamedTuple
 import msgspec
 
 from stowplan_autoscaling.experiment import plan_of
-from stowplan_autoscaling.experiment.directory import claimed
-from stowplan_autoscaling.experiment.executor import Silent
-from stowplan_autoscaling.experiment.runner import InProcess
+from stowplan_autoscaling.experiment.executors.executor import Silent
+from stowplan_autoscaling.experiment.executors.runner import InProcess
+from stowplan_autoscaling.experiment.storage.directory import claimed
 from stowplan_autoscaling.fitting import write_directory
 from stowplan_autoscaling.fitting.directory import SIMULATION_FILE, claim_directory, write_files
 from stowplan_autoscaling.fitting.kept import KeptFit
-from stowplan_autoscaling.fitting.lookback import lookback_of, with_evidence_of
+from stowplan_autoscaling.fitting.lookback.reducing import lookback_of, with_evidence_of
 from stowplan_autoscaling.fitting.output import timestamp
 from stowplan_autoscaling.inputs.errors import InputError
 from stowplan_autoscaling.loading.load import load_simulation, read_document
@@ -29,7 +29,7 @@ from stowplan_autoscaling.loading.manifests import Files
 from stowplan_autoscaling.results.node_map import NODE_MAP_FILE
 from stowplan_autoscaling.results.report import report_bytes
 from stowplan_autoscaling.spec.candidates import own_changes
-from stowplan_autoscaling.terms import Term
+from stowplan_autoscaling.text.terms import Term
 from stowplan_autoscaling.tuning import Trials
 from stowplan_autoscaling.tuning.document import relocated
 from stowplan_autoscaling.tuning.quick.report import quick_report
@@ -38,8 +38,8 @@ from stowplan_autoscaling.tuning.trials import PEAK_FOLDER, TRIALS_FOLDER
 from stowplan_autoscaling.tuning.usage import DAY, LOOKBACK_FILE, Lookback
 from stowplan_operator.prometheus import PrometheusError
 
-from .change import Proposal, ProposedChange
 from .present import Present
+from .proposal.change import Proposal, ProposedChange
 from .question import DEFAULT_LOOKBACK, Listener, Question, TuningOptions
 from .sources import Inputs, Report, Sources
 from .steps import Prepared, Steps, fit_simulation

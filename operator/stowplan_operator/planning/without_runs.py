@@ -8,16 +8,16 @@ from pathlib import Path
 
 from msgspec.structs import replace
 
+from stowplan_autoscaling.experiment.aggregation.reviewing import without_runs
 from stowplan_autoscaling.experiment.comparison import COMPARISON_FILE, RUNS_FOLDER, TABLE_FILE, ComparisonReport
-from stowplan_autoscaling.experiment.directory import claimed
-from stowplan_autoscaling.experiment.reviewing import without_runs
-from stowplan_autoscaling.experiment.writing import write_comparison
+from stowplan_autoscaling.experiment.storage.directory import claimed
+from stowplan_autoscaling.experiment.storage.writing import write_comparison
 from stowplan_autoscaling.fitting.directory import CURRENT, PROPOSED, SIMULATION_FILE, claim_directory
 from stowplan_autoscaling.fitting.output import DATA
 from stowplan_autoscaling.results.review import Review
 from stowplan_autoscaling.spec.option_terms import WRITTEN_NAME
 
-from .change import ProposedChange
+from .proposal.change import ProposedChange
 
 
 def answer_from(proposed: ProposedChange, review: Review) -> ComparisonReport:

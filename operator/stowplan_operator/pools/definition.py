@@ -10,10 +10,10 @@ import msgspec
 from pydantic import ValidationError
 
 from stowplan_autoscaling.inputs.errors import FieldError, shown
-from stowplan_autoscaling.loading.checks.node_labels import check_labels
 from stowplan_autoscaling.loading.pools.from_spec import pools_of
 from stowplan_autoscaling.loading.pools.instance_types import Catalog, InstanceTypes
 from stowplan_autoscaling.loading.pools.own import KWOK_KEY as KWOK_KEY  # noqa: PLC0414 - also imported from here
+from stowplan_autoscaling.loading.validation.node_labels import check_labels
 from stowplan_autoscaling.prices import NO_PRICES
 from stowplan_autoscaling.spec.cluster import Taint
 from stowplan_autoscaling.spec.errors import field_error

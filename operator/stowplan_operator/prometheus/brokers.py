@@ -10,7 +10,7 @@ import json
 import re
 from typing import Final
 
-from stowplan_autoscaling.fitting.queue_causes import Broker, Sign, broker_of, stated_name, unsupported_setting
+from stowplan_autoscaling.fitting.queues.brokers import Broker, Sign, broker_of, stated_name, unsupported_setting
 from stowplan_autoscaling.inputs.scaler_metrics import ScalerMetric
 
 from .queries import Queries

@@ -24,7 +24,7 @@ from urllib3 import Retry
 from urllib3.exceptions import HTTPError, InvalidHeader, ReadTimeoutError
 
 from stowplan_autoscaling.fitting.history import Floats, Series
-from stowplan_autoscaling.one_line import one_line
+from stowplan_autoscaling.text.one_line import one_line
 
 from .endpoint import Endpoint, PrometheusError, QueryError, secrets_of
 from .request_lines import Session, fits

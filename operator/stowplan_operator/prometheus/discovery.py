@@ -10,7 +10,7 @@ from typing import Any, Final, cast
 from requests import PreparedRequest
 from urllib3 import HTTPHeaderDict
 
-from stowplan_autoscaling.loading.kinds import ObjectKind
+from stowplan_autoscaling.loading.schema.kinds import ObjectKind
 from stowplan_operator.api.connection import Connection, ConnectionSettingsError
 from stowplan_operator.snapshot.listing import AbsentError, ForbiddenError, Lister, SnapshotError
 

@@ -9,7 +9,7 @@ from typing import Final
 import numpy as np
 
 from stowplan_autoscaling.fitting.history import History, Series, Signal, multiples
-from stowplan_autoscaling.fitting.lookback import LongHistory
+from stowplan_autoscaling.fitting.lookback.reducing import LongHistory
 from stowplan_autoscaling.spec.errors import some_of
 from stowplan_autoscaling.spec.gaps import new_gap
 

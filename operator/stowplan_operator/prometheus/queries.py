@@ -12,8 +12,8 @@ from typing import Final
 
 from stowplan_autoscaling.ecosystem.clouds import notice_taints
 from stowplan_autoscaling.fitting.history import Signal
+from stowplan_autoscaling.fitting.jobs.pod_traits import EVICTION_ANNOTATIONS
 from stowplan_autoscaling.fitting.pod_names import STEMS, UNOWNED
-from stowplan_autoscaling.fitting.pod_traits import EVICTION_ANNOTATIONS
 from stowplan_autoscaling.fitting.spellings import spelled_label
 from stowplan_autoscaling.inputs.keys import CONVERTED
 

@@ -6,7 +6,7 @@ from collections.abc import Callable, Iterator, Mapping, Sequence
 from typing import Final
 
 from stowplan_autoscaling.fitting.history import History, Series
-from stowplan_autoscaling.fitting.queue_causes import Broker, Sign, broker_of
+from stowplan_autoscaling.fitting.queues.brokers import Broker, Sign, broker_of
 from stowplan_autoscaling.fitting.snapshot import Object, controller_key, dig, key_of, target_key
 from stowplan_autoscaling.inputs.keys import Key
 from stowplan_autoscaling.inputs.scaler_metrics import (

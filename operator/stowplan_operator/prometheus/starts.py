@@ -11,7 +11,7 @@ import numpy as np
 
 from stowplan_autoscaling.fitting.history import Floats, History, Series, Signal, multiples, on_grid
 from stowplan_autoscaling.fitting.pod_names import UNOWNED
-from stowplan_autoscaling.fitting.startups import LONGEST, pod_key
+from stowplan_autoscaling.fitting.usage.startups import LONGEST, pod_key
 
 from .client import Client
 from .names import any_of

@@ -7,7 +7,7 @@ from dataclasses import replace
 from typing import Any, Final
 
 from stowplan_autoscaling.fitting import History, Series, Signal
-from stowplan_autoscaling.fitting.lookback import LongHistory
+from stowplan_autoscaling.fitting.lookback.reducing import LongHistory
 from stowplan_autoscaling.fitting.snapshot import Object, key_of
 from stowplan_autoscaling.fitting.spellings import node_label_keys, spelled_label
 from stowplan_autoscaling.inputs.config_maps import SNAPSHOT

@@ -6,7 +6,7 @@ from collections.abc import Sequence
 from dataclasses import dataclass
 
 from stowplan_autoscaling.fitting import History
-from stowplan_autoscaling.fitting.lookback import LongHistory
+from stowplan_autoscaling.fitting.lookback.reducing import LongHistory
 from stowplan_autoscaling.fitting.snapshot import Object
 from stowplan_operator.snapshot.writing import SnapshotResult
 

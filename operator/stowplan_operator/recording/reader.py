@@ -16,14 +16,14 @@ import msgspec
 import numpy as np
 
 from stowplan_autoscaling.fitting import History, Series, Signal
-from stowplan_autoscaling.fitting.lookback import LongHistory
+from stowplan_autoscaling.fitting.lookback.reducing import LongHistory
+from stowplan_autoscaling.fitting.lookback.windows import history_since, usage_since
 from stowplan_autoscaling.fitting.output import duration, timestamp
 from stowplan_autoscaling.fitting.snapshot import Object
-from stowplan_autoscaling.fitting.windows import history_since, usage_since
 from stowplan_autoscaling.inputs.errors import InputError, shown
-from stowplan_autoscaling.inputs.sources import MAX_JSON_BYTES, limit_or
-from stowplan_autoscaling.one_line import one_line
+from stowplan_autoscaling.inputs.formats.sources import MAX_JSON_BYTES, limit_or
 from stowplan_autoscaling.spec.recording import Gap
+from stowplan_autoscaling.text.one_line import one_line
 from stowplan_operator.snapshot.writing import SnapshotResult
 
 from .contents import Days

@@ -15,7 +15,7 @@ from dataclasses import dataclass
 from typing import Any, Final
 
 from stowplan_autoscaling.inputs.errors import InputError, shown
-from stowplan_autoscaling.inputs.json_reader import plain_documents
+from stowplan_autoscaling.inputs.formats.json_reader import plain_documents
 from stowplan_autoscaling.inputs.managed_schedulers import provider_of
 from stowplan_autoscaling.inputs.scheduler_files import find_configurations, in_v1
 from stowplan_scheduler.config.schema import API_VERSION as CONFIGURATION_VERSION

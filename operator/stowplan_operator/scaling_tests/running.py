@@ -8,7 +8,7 @@ from dataclasses import dataclass
 from enum import StrEnum
 from typing import Final
 
-from stowplan_autoscaling.experiment.wording import seconds as in_words
+from stowplan_autoscaling.text.durations import seconds as in_words
 from stowplan_operator.prometheus import PrometheusError
 
 from .cluster import ChangeError

@@ -6,12 +6,12 @@ from typing import Any
 
 import msgspec
 
-from stowplan_autoscaling.answers.clauses import sentence
 from stowplan_autoscaling.drills import DrillReport, DrillResult
 from stowplan_autoscaling.drills.headline import headline
 from stowplan_autoscaling.ecosystem.real_names import RealNames
 from stowplan_autoscaling.experiment.judging.fault_rules import SEVERITY
-from stowplan_autoscaling.one_line import one_line
+from stowplan_autoscaling.text.clauses import sentence
+from stowplan_autoscaling.text.one_line import one_line
 from stowplan_operator.planning.gate import HARM, NOT_EVALUATED, tripped
 from stowplan_operator.resources.run_status import MAX_DRILLS
 

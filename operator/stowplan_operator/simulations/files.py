@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Collection, Iterable, Iterator
 
 from stowplan_autoscaling.inputs.errors import InputError
-from stowplan_autoscaling.inputs.sources import Format
+from stowplan_autoscaling.inputs.formats.sources import Format
 from stowplan_autoscaling.loading.manifests import Files
 
 

@@ -7,19 +7,19 @@ from typing import Final, NamedTuple
 
 import msgspec
 
-from stowplan_autoscaling.answers.clauses import sentence
 from stowplan_autoscaling.experiment import ComparisonReport, Plan
-from stowplan_autoscaling.experiment.cell import folder_of
-from stowplan_autoscaling.experiment.run_tables import read_rows
+from stowplan_autoscaling.experiment.executors.cell import folder_of
+from stowplan_autoscaling.experiment.measures.run_tables import read_rows
 from stowplan_autoscaling.experiment.wording.parts import coverage_lines, warnings
 from stowplan_autoscaling.fitting.simulation import PROPOSED
-from stowplan_autoscaling.inputs.amounts import HOURS_PER_MONTH
-from stowplan_autoscaling.loading.checks.known import labels_of_node
+from stowplan_autoscaling.inputs.formats.amounts import HOURS_PER_MONTH
+from stowplan_autoscaling.loading.known import labels_of_node
 from stowplan_autoscaling.loading.load import LoadedSimulation
 from stowplan_autoscaling.loading.pools.members import offering_of
-from stowplan_autoscaling.loading.schedulers import users_of
+from stowplan_autoscaling.loading.schedulers.assigning import users_of
 from stowplan_autoscaling.results.records import TABLES, AttemptRecord, PodRecord
 from stowplan_autoscaling.results.review import Review
+from stowplan_autoscaling.text.clauses import sentence
 from stowplan_operator.planning.gate import NO_BACKTEST, NOT_EVALUATED, statuses_of, tripped
 from stowplan_operator.planning.question import Answer
 

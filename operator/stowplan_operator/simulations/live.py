@@ -17,11 +17,11 @@ from stowplan_autoscaling.fitting.snapshot import Object
 from stowplan_autoscaling.inputs import config_maps
 from stowplan_autoscaling.inputs.errors import InputError
 from stowplan_autoscaling.inputs.scheduler_files import in_v1
-from stowplan_autoscaling.loading.kinds import KINDS
 from stowplan_autoscaling.loading.load import check_simulation
 from stowplan_autoscaling.loading.owners import at
-from stowplan_autoscaling.loading.running_profiles import in_one_scheduler
-from stowplan_autoscaling.loading.running_schedulers import running_schedulers, with_snapshot_data
+from stowplan_autoscaling.loading.schedulers.running import running_schedulers, with_snapshot_data
+from stowplan_autoscaling.loading.schedulers.running_profiles import in_one_scheduler
+from stowplan_autoscaling.loading.schema.kinds import KINDS
 from stowplan_autoscaling.spec.merging import merged
 from stowplan_autoscaling.spec.simulation import SimulationSpec
 from stowplan_autoscaling.spec.values import parse_duration

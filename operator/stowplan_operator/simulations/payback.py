@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import msgspec
 
-from stowplan_autoscaling.experiment.wording import money
+from stowplan_autoscaling.experiment.amounts import money
 from stowplan_autoscaling.experiment.wording.payback import payback_of
 from stowplan_autoscaling.results.undo import UndoReport
 from stowplan_operator.planning.question import Answer

@@ -12,11 +12,12 @@ import msgspec
 
 from stowplan_autoscaling.ecosystem.real_names import RealNames
 from stowplan_autoscaling.experiment import ComparisonReport
-from stowplan_autoscaling.experiment.wording import money, seconds
+from stowplan_autoscaling.experiment.amounts import money
 from stowplan_autoscaling.experiment.wording.parts import MONTHLY
 from stowplan_autoscaling.experiment.wording.transitions import present_cost
 from stowplan_autoscaling.loading.load import parse_simulation
 from stowplan_autoscaling.results.allocation import BillSplit
+from stowplan_autoscaling.text.durations import seconds
 from stowplan_autoscaling.tuning import Budget, Rules, TuningReport
 from stowplan_autoscaling.tuning.result import ChangeReport
 from stowplan_operator.planning.question import DEFAULT_LOOKBACK, Answer, TuningAnswer, TuningOptions

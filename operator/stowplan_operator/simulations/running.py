@@ -11,10 +11,10 @@ import msgspec
 
 from stowplan_autoscaling.drills import DrillReport
 from stowplan_autoscaling.experiment import ComparisonReport, ExecutorError, Failures, Plan, WorkerLostError
-from stowplan_autoscaling.experiment.executor import Silent
-from stowplan_autoscaling.experiment.runner import Progress, RunFailedError
+from stowplan_autoscaling.experiment.executors.executor import Silent
+from stowplan_autoscaling.experiment.executors.runner import Progress, RunFailedError
 from stowplan_autoscaling.inputs.errors import FieldError, InputError
-from stowplan_autoscaling.terms import resource_terms
+from stowplan_autoscaling.text.terms import resource_terms
 from stowplan_autoscaling.tuning.result import TuningReport
 from stowplan_operator.api.connection import ConnectionSettingsError
 from stowplan_operator.planning import Prepared, PrometheusError

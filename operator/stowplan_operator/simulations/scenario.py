@@ -16,12 +16,12 @@ import msgspec
 
 from stowplan_autoscaling.drills import Settings as DrillSettings
 from stowplan_autoscaling.experiment import DaskExecutor, Plan
-from stowplan_autoscaling.experiment.runner import InProcess
+from stowplan_autoscaling.experiment.executors.runner import InProcess
 from stowplan_autoscaling.fitting.directory import CURRENT, PROPOSED, SIMULATION_FILE
 from stowplan_autoscaling.inputs.errors import InputError
 from stowplan_autoscaling.loading.load import check_simulation, parse_simulation
 from stowplan_autoscaling.loading.owners import at
-from stowplan_autoscaling.loading.schedulers import users_of
+from stowplan_autoscaling.loading.schedulers.assigning import users_of
 from stowplan_autoscaling.spec.option_terms import WRITTEN_NAME
 from stowplan_autoscaling.spec.run import LIVE_DURATION, OF_OPERATOR
 from stowplan_operator.planning import Proposal, Sources

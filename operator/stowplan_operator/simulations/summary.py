@@ -5,11 +5,9 @@ from __future__ import annotations
 from collections.abc import Iterator
 from typing import Any, Final
 
-from stowplan_autoscaling.answers.blocks import Paragraph
-from stowplan_autoscaling.answers.clauses import sentence
 from stowplan_autoscaling.ecosystem.real_names import RealNames
+from stowplan_autoscaling.experiment.amounts import money
 from stowplan_autoscaling.experiment.comparison import CandidateReport, ComparisonReport, Difference, Finding
-from stowplan_autoscaling.experiment.wording import money
 from stowplan_autoscaling.experiment.wording.answer import answer_of, causes_of
 from stowplan_autoscaling.experiment.wording.changes import change_lines
 from stowplan_autoscaling.experiment.wording.cluster_answer import cluster_findings, is_about_cluster
@@ -18,9 +16,11 @@ from stowplan_autoscaling.experiment.wording.predictions import is_about_cost, p
 from stowplan_autoscaling.experiment.wording.side_effects import side_effects
 from stowplan_autoscaling.experiment.wording.subject import Subject
 from stowplan_autoscaling.experiment.wording.verdict import cost_doubt
-from stowplan_autoscaling.one_line import one_line
 from stowplan_autoscaling.results.findings.edits import set_argument
 from stowplan_autoscaling.results.findings.wording import advice_for_need
+from stowplan_autoscaling.text.blocks import Paragraph
+from stowplan_autoscaling.text.clauses import sentence
+from stowplan_autoscaling.text.one_line import one_line
 from stowplan_operator.planning.gate import HARM, NOT_EVALUATED, statuses_of, tripped
 from stowplan_operator.planning.predictions import prediction_of
 from stowplan_operator.planning.question import Answer

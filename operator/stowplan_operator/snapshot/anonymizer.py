@@ -12,7 +12,7 @@ import secrets
 import string
 from typing import Any, Final
 
-from stowplan_autoscaling.fitting.pod_groups import is_generated
+from stowplan_autoscaling.fitting.jobs.pod_groups import is_generated
 from stowplan_autoscaling.inputs.config_maps import (
     AUTOSCALER_PRIORITIES,
     CILIUM,
@@ -27,12 +27,12 @@ from stowplan_autoscaling.inputs.managed_schedulers import provider_of
 from stowplan_autoscaling.inputs.managed_schedulers.aks import AKS
 from stowplan_autoscaling.inputs.scheduler_files import profiles_by_name
 from stowplan_autoscaling.inputs.shapes import WITHHELD
-from stowplan_autoscaling.loading.cluster_settings import unlisted_in
-from stowplan_autoscaling.loading.kept_fields import TRIGGER_SETTINGS
-from stowplan_autoscaling.loading.kinds import is_event
 from stowplan_autoscaling.loading.pools.autoscaler_groups import failing_groups, group_limits, status_with
 from stowplan_autoscaling.loading.pools.autoscaler_health import health_of
-from stowplan_autoscaling.loading.running_schedulers import running_schedulers
+from stowplan_autoscaling.loading.schedulers.running import running_schedulers
+from stowplan_autoscaling.loading.schema.cluster_settings import unlisted_in
+from stowplan_autoscaling.loading.schema.kept_fields import TRIGGER_SETTINGS
+from stowplan_autoscaling.loading.schema.kinds import is_event
 
 _WORD: Final = re.compile(r"[0-9]{1,3}(?:[.-][0-9]{1,3}){3}(?![0-9A-Za-z])|[^\W_]{3,}")
 """This matches an IPv4 address, also as node names spell it, or three or more letters and digits."""

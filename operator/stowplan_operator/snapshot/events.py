@@ -7,7 +7,7 @@ from collections.abc import Callable
 from typing import Final
 
 from stowplan_autoscaling.fitting.events.keeping import EventKeeper
-from stowplan_autoscaling.loading.kinds import EVENTS
+from stowplan_autoscaling.loading.schema.kinds import EVENTS
 from stowplan_autoscaling.results.event_reasons import ROUTINE
 
 from .listing import AbsentError, ForbiddenError, Lister, OutOfTimeError, SnapshotError

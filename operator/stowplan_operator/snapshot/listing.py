@@ -14,8 +14,8 @@ import msgspec
 import urllib3
 from tenacity import Retrying, retry_if_exception_type, retry_if_result, stop_after_attempt, wait_exponential
 
-from stowplan_autoscaling.loading.kinds import ObjectKind
-from stowplan_autoscaling.one_line import one_line
+from stowplan_autoscaling.loading.schema.kinds import ObjectKind
+from stowplan_autoscaling.text.one_line import one_line
 from stowplan_operator.api.connection import Connection, ConnectionSettingsError
 
 PAGE_SIZE: Final = 500

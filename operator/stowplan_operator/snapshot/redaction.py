@@ -19,12 +19,7 @@ from stowplan_autoscaling.inputs.converters.converter import NEEDS
 from stowplan_autoscaling.inputs.errors import FieldError
 from stowplan_autoscaling.inputs.scaler_metrics import ARRIVAL_METRICS, scaler_metrics
 from stowplan_autoscaling.inputs.shapes import OTHERS, WITHHELD, Keep, Shape, checksum, fields
-from stowplan_autoscaling.loading import kept_fields
 from stowplan_autoscaling.loading.class_defaults import with_completed_fields
-from stowplan_autoscaling.loading.downward import READS, reads_of
-from stowplan_autoscaling.loading.heaps import HEAPS, heaps_of
-from stowplan_autoscaling.loading.kept_fields import SECRET_NAME
-from stowplan_autoscaling.loading.kinds import KINDS, is_event, kind_of
 from stowplan_autoscaling.loading.manager_flags import manager_arguments
 from stowplan_autoscaling.loading.owners import at
 from stowplan_autoscaling.loading.pools.autoscaler_flags import autoscaler_arguments, is_autoscaler
@@ -32,8 +27,13 @@ from stowplan_autoscaling.loading.pools.autoscaler_groups import failing_groups,
 from stowplan_autoscaling.loading.pools.autoscaler_health import health_of
 from stowplan_autoscaling.loading.pools.flag_checksums import flag_checksums
 from stowplan_autoscaling.loading.pools.karpenter_flags import karpenter_arguments
+from stowplan_autoscaling.loading.pools.new_nodes import address_settings
 from stowplan_autoscaling.loading.pools.own import NO_KWOK_TAINT
-from stowplan_autoscaling.loading.providers.new_nodes import address_settings
+from stowplan_autoscaling.loading.schema import kept_fields
+from stowplan_autoscaling.loading.schema.kept_fields import SECRET_NAME
+from stowplan_autoscaling.loading.schema.kinds import KINDS, is_event, kind_of
+from stowplan_autoscaling.loading.workloads.downward import READS, reads_of
+from stowplan_autoscaling.loading.workloads.heaps import HEAPS, heaps_of
 
 Object = dict[str, Any]
 

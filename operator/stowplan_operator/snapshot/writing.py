@@ -16,9 +16,9 @@ import msgspec
 
 from stowplan_autoscaling.fitting.events.keeping import EventKeeper
 from stowplan_autoscaling.inputs import config_maps
-from stowplan_autoscaling.inputs.atomic import replacing
-from stowplan_autoscaling.loading.kinds import ADMISSION_POLICIES, KINDS, ObjectKind
-from stowplan_autoscaling.loading.running_schedulers import is_routing_policy
+from stowplan_autoscaling.inputs.formats.atomic import replacing
+from stowplan_autoscaling.loading.schedulers.running import is_routing_policy
+from stowplan_autoscaling.loading.schema.kinds import ADMISSION_POLICIES, KINDS, ObjectKind
 from stowplan_operator.api.connection import Connection
 from stowplan_operator.resources import ProfileError, compile_for_simulation, configuration_of, read_profile
 from stowplan_operator.resources.profile_status import LEFT_OUT, lacks_scheduler

@@ -3,8 +3,8 @@
 import pytest
 
 from stowplan_autoscaling.inputs.errors import InputError
-from stowplan_autoscaling.loading.job_groups import runs_by_group
 from stowplan_autoscaling.loading.load import load_simulation
+from stowplan_autoscaling.loading.queries.job_groups import runs_by_group
 from support.job_pods import RUNNERS, arrival, compared, nodes, reported, template, written
 
 CLASSES = [

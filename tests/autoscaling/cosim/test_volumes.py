@@ -24,8 +24,8 @@ from autoscaling.cosim.volume_scenes import (
 )
 from stowplan_autoscaling.cosim import Run
 from stowplan_autoscaling.cosim.assembly import Assembly
-from stowplan_autoscaling.inputs.drivers import terms_of
 from stowplan_autoscaling.inputs.errors import InputError
+from stowplan_autoscaling.inputs.storage.drivers import terms_of
 from stowplan_autoscaling.kernel import SECOND
 from stowplan_autoscaling.loading.load import load_simulation
 from stowplan_autoscaling.results import MemorySink, NodeRecord

@@ -9,8 +9,8 @@ from stowplan_autoscaling.experiment import (
     Cell,
     Done,
 )
-from stowplan_autoscaling.experiment.cell import run_cell
-from stowplan_autoscaling.experiment.executor import Listener, Load
+from stowplan_autoscaling.experiment.executors.cell import run_cell
+from stowplan_autoscaling.experiment.executors.executor import Listener, Load
 
 
 class InProcess:

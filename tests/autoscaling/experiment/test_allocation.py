@@ -5,12 +5,12 @@ import io
 import pytest
 import yaml
 
-from stowplan_autoscaling.answers.markdown import markdown
 from stowplan_autoscaling.experiment import LocalExecutor, compare, plan_of
 from stowplan_autoscaling.experiment.wording.answer import answer_of
 from stowplan_autoscaling.inputs import InputError
 from stowplan_autoscaling.report import write_report
 from stowplan_autoscaling.results.allocation import Share, sum_of
+from stowplan_autoscaling.text.markdown import markdown
 from stowplan_operator.cli.output.compare_tables import print_comparison
 
 

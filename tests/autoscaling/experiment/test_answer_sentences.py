@@ -2,12 +2,12 @@
 
 import pytest
 
-from stowplan_autoscaling.answers.blocks import Cell
 from stowplan_autoscaling.experiment.wording.repeating import GivenChange, command_with_change
 from stowplan_autoscaling.experiment.wording.verdict import Verdict
 from stowplan_autoscaling.inputs.leaves import changed_leaves
-from stowplan_autoscaling.loading.showing import shown_value
+from stowplan_autoscaling.loading.schema.showing import shown_value
 from stowplan_autoscaling.results.report import Finding, FixEdit
+from stowplan_autoscaling.text.blocks import Cell
 
 
 def test_a_headline_has_at_most_two_sentences_on_two_lines():

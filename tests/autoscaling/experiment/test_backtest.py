@@ -4,7 +4,7 @@ from types import SimpleNamespace
 
 import pytest
 
-from stowplan_autoscaling.experiment.backtest import _run
+from stowplan_autoscaling.experiment.confidence.backtest import _run
 from stowplan_autoscaling.prices.book import Commitment, Offering, PriceBook
 
 

@@ -2,8 +2,8 @@
 
 import pytest
 
-from stowplan_autoscaling.answers.clauses import sentence
 from stowplan_autoscaling.results.notes import note
+from stowplan_autoscaling.text.clauses import sentence
 
 
 @pytest.mark.parametrize(

@@ -10,9 +10,9 @@ from stowplan_autoscaling.experiment.pricing.holds import pool_holds
 from stowplan_autoscaling.experiment.pricing.placement import Placement
 from stowplan_autoscaling.experiment.pricing.recorded import RecordedCluster
 from stowplan_autoscaling.fitting import Settings, fit, write_directory
-from stowplan_autoscaling.fitting.nodes import RecordedNode, recorded_cost
+from stowplan_autoscaling.fitting.nodes.counts import RecordedNode, recorded_cost
 from stowplan_autoscaling.loading.load import load_simulation
-from stowplan_autoscaling.loading.node_prices import initial_rate, priced_nodes
+from stowplan_autoscaling.loading.queries.node_prices import initial_rate, priced_nodes
 from stowplan_autoscaling.prices.book import Commitment, Offering, PriceBook
 from support.priced_clusters import grouped
 

@@ -14,23 +14,23 @@ import yaml
 
 from benchmarks.typical_cluster import TypicalCluster
 from benchmarks.typical_history import history_of
-from stowplan_autoscaling.answers.markdown import markdown
-from stowplan_autoscaling.changes.effects import changes_between
+from stowplan_autoscaling.diff.effects import changes_between
 from stowplan_autoscaling.experiment import LocalExecutor, compare, plan_of
-from stowplan_autoscaling.experiment.coverage import changes_of, coverage_of
-from stowplan_autoscaling.experiment.footprints import Footprint
+from stowplan_autoscaling.experiment.confidence.coverage import changes_of, coverage_of
+from stowplan_autoscaling.experiment.measures.footprints import Footprint
 from stowplan_autoscaling.experiment.wording.answer import answer_of
 from stowplan_autoscaling.fitting import Change, Settings, Signal, fit, write_directory
-from stowplan_autoscaling.fitting.clock import clock_spec
+from stowplan_autoscaling.fitting.timeline.clock import clock_spec
 from stowplan_autoscaling.inputs.errors import FieldError
-from stowplan_autoscaling.loading import fields as fields_module
-from stowplan_autoscaling.loading.checks.api_fields import check_fields
-from stowplan_autoscaling.loading.fields import RULES, use_of
-from stowplan_autoscaling.loading.kinds import KINDS, Role
 from stowplan_autoscaling.loading.manifests import Manifest
+from stowplan_autoscaling.loading.schema import fields as fields_module
+from stowplan_autoscaling.loading.schema.fields import RULES, use_of
+from stowplan_autoscaling.loading.schema.kinds import KINDS, Role
 from stowplan_autoscaling.loading.typed import TYPES
+from stowplan_autoscaling.loading.validation.api_fields import check_fields
 from stowplan_autoscaling.results.backtest import Backtest, BacktestFigure
 from stowplan_autoscaling.spec.recording import Gap, RecordingSpec
+from stowplan_autoscaling.text.markdown import markdown
 from stowplan_operator.snapshot.redaction import redact
 
 WEB = "Deployment team-00/web-000"
@@ -366,7 +366,7 @@ def test_without_history_the_run_has_the_time_of_the_snapshot_and_a_day_for_a_sc
 
 # ---- any field, any kind ---------------------------------------------------------------------------------------------
 
-API = json.loads((Path(fields_module.__file__).parent / "checks/api_fields.json").read_text())
+API = json.loads((Path(fields_module.__file__).parents[1] / "validation/api_fields.json").read_text())
 
 
 def random_path(rng, kind):

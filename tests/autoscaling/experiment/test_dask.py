@@ -22,8 +22,8 @@ from stowplan_autoscaling.experiment import (
     plan_of,
     read_comparison,
 )
-from stowplan_autoscaling.experiment import dask as dask_module
 from stowplan_autoscaling.experiment.comparison import COMPARISON_FILE
+from stowplan_autoscaling.experiment.executors import dask as dask_module
 from support.dask_cluster import DaskCluster
 from support.experiments import WEB, Heard, comparison, contents, written
 from support.simulations import write

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from types import SimpleNamespace
 
-from stowplan_autoscaling.experiment.findings import findings_of
+from stowplan_autoscaling.experiment.aggregation.findings import findings_of
 from stowplan_autoscaling.results.findings import finding
 from stowplan_autoscaling.results.report import FindingCost
 

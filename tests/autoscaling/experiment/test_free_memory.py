@@ -2,7 +2,7 @@
 
 import pytest
 
-from stowplan_autoscaling.experiment import local
+from stowplan_autoscaling.experiment.executors import local
 from stowplan_autoscaling.fitting.directory import write_files
 from stowplan_autoscaling.free_memory import free_memory
 from stowplan_autoscaling.loading.load import load_simulation

@@ -2,7 +2,7 @@
 
 import pytest
 
-from stowplan_autoscaling.changes.manifests import Diff
+from stowplan_autoscaling.diff.manifests import Diff
 from support.drill_clusters import Cluster
 from support.eks_dump import stored
 from support.evidence import blocking, loaded, manifest_of

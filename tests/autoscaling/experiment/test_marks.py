@@ -4,7 +4,7 @@ from copy import deepcopy
 
 import pytest
 
-from stowplan_autoscaling.changes.manifests import Diff
+from stowplan_autoscaling.diff.manifests import Diff
 from stowplan_autoscaling.loading.owners import template_of
 from stowplan_operator.snapshot.redaction import redact
 from support.drill_clusters import Cluster

@@ -13,8 +13,11 @@ from hypothesis import strategies as st
 from msgspec.structs import replace
 
 from autoscaling.cosim.scenes import deployment, hpa, scene, steps, visits
-from stowplan_autoscaling.experiment.cell import COMPLETE, finished, run_cell
-from stowplan_autoscaling.experiment.elasticity import NodeLife, elasticity, node_flapping, node_lives, turns
+from stowplan_autoscaling.experiment.executors.cell import COMPLETE, finished, run_cell
+from stowplan_autoscaling.experiment.measures.elasticity import NodeLife, elasticity, node_flapping, node_lives, turns
+from stowplan_autoscaling.experiment.measures.pending import Step, Wait, survival, wait_quantile
+from stowplan_autoscaling.experiment.measures.pods import PARTS, Pods, read_pods
+from stowplan_autoscaling.experiment.measures.run_tables import DamagedTableError, Held, check_tables, read_rows
 from stowplan_autoscaling.experiment.measuring import (
     Measures,
     _costs,
@@ -23,9 +26,6 @@ from stowplan_autoscaling.experiment.measuring import (
     scaled_by,
     stranded,
 )
-from stowplan_autoscaling.experiment.pending import Step, Wait, survival, wait_quantile
-from stowplan_autoscaling.experiment.pods import PARTS, Pods, read_pods
-from stowplan_autoscaling.experiment.run_tables import DamagedTableError, Held, check_tables, read_rows
 from stowplan_autoscaling.resources import load_simulation
 from stowplan_autoscaling.results import NullSink, Recorder, RunHeader, RunReport, read_summary
 from stowplan_autoscaling.results.records import MEASURES_FILE

@@ -12,9 +12,9 @@ from benchmarks.typical_cluster import TypicalCluster
 from benchmarks.typical_history import write_simulation
 from stowplan_autoscaling.cosim.restarts import restarted_pods
 from stowplan_autoscaling.experiment import compare, plan_of
+from stowplan_autoscaling.experiment.executors.runner import InProcess
 from stowplan_autoscaling.experiment.judging.statistics import Sample, Weight, weigh
 from stowplan_autoscaling.experiment.plan import FIRST_SEEDS, MOST_SEEDS
-from stowplan_autoscaling.experiment.runner import InProcess
 from stowplan_autoscaling.loading.load import load_simulation
 from stowplan_autoscaling.streams import Streams
 from stowplan_operator.planning.gate import statuses_of, tripped

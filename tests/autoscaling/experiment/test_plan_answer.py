@@ -7,19 +7,19 @@ import pytest
 from msgspec.structs import replace
 
 from autoscaling.cosim.scenes import deployment, scene, steps, visits
-from stowplan_autoscaling.answers.markdown import markdown
 from stowplan_autoscaling.experiment import plan_of, report_of
 from stowplan_autoscaling.experiment.comparison import Finding, Ruling
-from stowplan_autoscaling.experiment.executor import Silent
+from stowplan_autoscaling.experiment.executors.executor import Silent
+from stowplan_autoscaling.experiment.executors.runner import InProcess, Runner
 from stowplan_autoscaling.experiment.judging.statistics import band, paired
-from stowplan_autoscaling.experiment.runner import InProcess, Runner
 from stowplan_autoscaling.experiment.wording.answer import answer_of
 from stowplan_autoscaling.experiment.wording.changes import change_lines
 from stowplan_autoscaling.inputs import InputError
-from stowplan_autoscaling.one_line import shortened_apart
 from stowplan_autoscaling.results.backtest import Backtest, BacktestFigure
 from stowplan_autoscaling.results.report import FindingCost
 from stowplan_autoscaling.results.review import FieldChange, ObjectChange, Review
+from stowplan_autoscaling.text.markdown import markdown
+from stowplan_autoscaling.text.one_line import shortened_apart
 from stowplan_operator.cli.output.answer import print_answer
 from stowplan_operator.cli.output.compare_tables import print_comparison
 from stowplan_operator.simulations.summary import summary_of

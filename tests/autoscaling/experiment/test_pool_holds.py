@@ -2,7 +2,7 @@
 
 import pytest
 
-from stowplan_autoscaling.experiment.footprints import Footprint
+from stowplan_autoscaling.experiment.measures.footprints import Footprint
 from stowplan_autoscaling.experiment.pricing.fluidity import why_not_fluid
 from stowplan_autoscaling.experiment.pricing.holds import Constraint, pool_holds
 from stowplan_autoscaling.experiment.pricing.placement import Placement

@@ -5,8 +5,8 @@ import json
 import pytest
 
 from stowplan_autoscaling.experiment import plan_of
-from stowplan_autoscaling.experiment.assembling import report_of
-from stowplan_autoscaling.experiment.coverage import changes_of
+from stowplan_autoscaling.experiment.aggregation.assembling import report_of
+from stowplan_autoscaling.experiment.confidence.coverage import changes_of
 from stowplan_autoscaling.experiment.measuring import read_measures
 from stowplan_autoscaling.experiment.pricing.by_requests import RequestPrice
 from stowplan_autoscaling.experiment.pricing.placement import Placement

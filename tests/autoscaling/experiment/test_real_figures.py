@@ -6,8 +6,8 @@ import pytest
 from stowplan_autoscaling.experiment.today.recorded_hpas import recorded_hpa_findings
 from stowplan_autoscaling.fitting import History, Signal
 from stowplan_autoscaling.fitting.history import Series
-from stowplan_autoscaling.fitting.incidents import incidents
-from stowplan_autoscaling.fitting.symptoms import symptoms_of
+from stowplan_autoscaling.fitting.survey.symptoms import symptoms_of
+from stowplan_autoscaling.fitting.usage.incidents import incidents
 from stowplan_autoscaling.loading.load import load_simulation
 from stowplan_autoscaling.results.findings.edits import Fixes, set_argument
 from stowplan_autoscaling.results.workload_findings import recorded_findings

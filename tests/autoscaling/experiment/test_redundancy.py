@@ -9,10 +9,10 @@ from msgspec.structs import replace
 from autoscaling.cosim.scenes import deployment, scene
 from stowplan_autoscaling.cosim.diagnosis.redundancy import Redundancy
 from stowplan_autoscaling.experiment import compare, plan_of
+from stowplan_autoscaling.experiment.executors.runner import InProcess
 from stowplan_autoscaling.experiment.judging.judge import Decision
 from stowplan_autoscaling.experiment.judging.redundancy import weigh_risks
 from stowplan_autoscaling.experiment.judging.statistics import Sample, Weight
-from stowplan_autoscaling.experiment.runner import InProcess
 from stowplan_autoscaling.experiment.wording.summary import verdict
 from stowplan_autoscaling.results.report import LossRisk
 from stowplan_operator.resources import compile_profile, read_profile

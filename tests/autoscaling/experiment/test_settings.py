@@ -7,10 +7,16 @@ from typing import Any
 
 from msgspec.structs import replace
 
-from stowplan_autoscaling.changes.loaded import records_between
+from stowplan_autoscaling.diff.loaded import records_between
+from stowplan_autoscaling.experiment.aggregation.settings import (
+    Settings,
+    changes,
+    effects_of,
+    settings_of_all,
+    settings_report,
+)
 from stowplan_autoscaling.experiment.comparison import Change, Difference
 from stowplan_autoscaling.experiment.judging.statistics import paired
-from stowplan_autoscaling.experiment.settings import Settings, changes, effects_of, settings_of_all, settings_report
 from stowplan_autoscaling.resources import load_simulation
 from support.experiments import WEB, comparison
 from support.optional import some

@@ -4,10 +4,16 @@ import numpy as np
 import pytest
 
 from autoscaling.cosim.scenes import deployment, scene, steps, visits
-from stowplan_autoscaling.experiment.run_tables import Held
-from stowplan_autoscaling.experiment.shortfalls import Grid, Replicas, Shortage, overdue_seconds, read_shortages
+from stowplan_autoscaling.experiment.measures.run_tables import Held
+from stowplan_autoscaling.experiment.measures.shortfalls import (
+    Grid,
+    Replicas,
+    Shortage,
+    overdue_seconds,
+    read_shortages,
+)
 from stowplan_autoscaling.loading.load import load_simulation
-from stowplan_autoscaling.loading.placeholders import placeholders_of
+from stowplan_autoscaling.loading.queries.placeholders import placeholders_of
 from support.simulations import write
 
 

@@ -5,7 +5,7 @@ from __future__ import annotations
 import pytest
 
 from autoscaling.cosim.scenes import deployment, hpa, scene, steps, visits
-from stowplan_autoscaling.experiment.cell import run_cell
+from stowplan_autoscaling.experiment.executors.cell import run_cell
 from stowplan_autoscaling.experiment.measuring import read_measures
 from stowplan_autoscaling.resources import load_simulation
 from support.simulations import write

@@ -3,7 +3,7 @@
 import pytest
 
 from stowplan_autoscaling.ecosystem.clouds.azure import AKS_NODE_CLASS
-from stowplan_autoscaling.experiment.coverage import changes_of
+from stowplan_autoscaling.experiment.confidence.coverage import changes_of
 from support.drill_clusters import Cluster
 from support.eks_dump import stored
 from support.evidence import blocking, loaded, manifest_of

@@ -6,12 +6,13 @@ from itertools import permutations
 
 import pytest
 
+from stowplan_autoscaling.experiment.amounts import amount, majority, step
 from stowplan_autoscaling.experiment.comparison import Band, GoalReport, MetricReport, VerdictReport
 from stowplan_autoscaling.experiment.judging.ranking import Differences, Evidence, goal_report, ranked
 from stowplan_autoscaling.experiment.judging.statistics import band, paired
-from stowplan_autoscaling.experiment.wording import amount, majority, seconds, step
 from stowplan_autoscaling.experiment.wording.summary import verdict
 from stowplan_autoscaling.spec.candidates import Goal
+from stowplan_autoscaling.text.durations import seconds
 from support.optional import some
 
 Numbers = dict[str, dict[str, list[float]]]

@@ -1,6 +1,6 @@
 """The start-up time that all pods of a run share."""
 
-from stowplan_autoscaling.fitting.startups import kubelet_spec
+from stowplan_autoscaling.fitting.usage.startups import kubelet_spec
 from stowplan_autoscaling.inputs.keys import Key
 
 SERVICE = Key("Deployment", "ci", "dispatcher")

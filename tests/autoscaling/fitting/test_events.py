@@ -8,7 +8,7 @@ import pytest
 from stowplan_autoscaling.fitting.events.event import LONGEST_TEXT, short_text
 from stowplan_autoscaling.fitting.events.keeping import MOST_FOR_AN_OBJECT, keeper_of
 from stowplan_autoscaling.fitting.events.messages import messages_of
-from stowplan_autoscaling.fitting.symptoms import symptoms_of
+from stowplan_autoscaling.fitting.survey.symptoms import symptoms_of
 from stowplan_autoscaling.results.quotes import CLUSTER_AUTOSCALER, Topic, quotes_of
 from stowplan_autoscaling.results.report import ClusterQuote
 from stowplan_operator.snapshot.redaction import redact_dump

@@ -5,7 +5,7 @@ import pytest
 
 from stowplan_autoscaling.fitting import History, Signal
 from stowplan_autoscaling.fitting.history import Series
-from stowplan_autoscaling.fitting.incidents import incidents
+from stowplan_autoscaling.fitting.usage.incidents import incidents
 from support.broken_dumps import condition, node, workload
 
 SCRATCH = [{"name": "tmp", "emptyDir": {"sizeLimit": "1Gi"}}]

@@ -3,7 +3,7 @@
 import numpy as np
 import pytest
 
-from stowplan_autoscaling.fitting.memory import still_grows
+from stowplan_autoscaling.fitting.usage.memory import still_grows
 
 SHAPES = {
     "a leak": (lambda at: 20 + 200 * at, True),

@@ -3,7 +3,7 @@
 import numpy as np
 import pytest
 
-from stowplan_autoscaling.fitting.idle import idle_before_zero
+from stowplan_autoscaling.fitting.usage.idle import idle_before_zero
 
 
 @pytest.mark.parametrize(

@@ -6,15 +6,15 @@ from pathlib import Path
 import numpy as np
 import pytest
 
-from stowplan_autoscaling.changes.effects import Changes
+from stowplan_autoscaling.diff.effects import Changes
 from stowplan_autoscaling.edits.setters.workloads import setters_of
 from stowplan_autoscaling.experiment import plan_of
-from stowplan_autoscaling.experiment.backtest import backtest_of
-from stowplan_autoscaling.experiment.cell import run_cell
-from stowplan_autoscaling.experiment.coverage import coverage_of
+from stowplan_autoscaling.experiment.confidence.backtest import backtest_of
+from stowplan_autoscaling.experiment.confidence.coverage import coverage_of
+from stowplan_autoscaling.experiment.executors.cell import run_cell
 from stowplan_autoscaling.fitting import History, Series, Settings, Signal, fit, write_directory
-from stowplan_autoscaling.loading.job_groups import runs_by_group
 from stowplan_autoscaling.loading.owners import RECORDED_POD
+from stowplan_autoscaling.loading.queries.job_groups import runs_by_group
 from stowplan_autoscaling.results.workload_findings import recorded_findings
 from support.recorded_cluster import NAMESPACE, START, Life, RecordedCluster, container
 

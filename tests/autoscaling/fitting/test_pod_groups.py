@@ -3,7 +3,7 @@
 import pytest
 
 from stowplan_autoscaling.fitting.history import History
-from stowplan_autoscaling.fitting.pod_groups import Member, groups_of, workloads_of_groups
+from stowplan_autoscaling.fitting.jobs.pod_groups import Member, groups_of, workloads_of_groups
 from stowplan_autoscaling.fitting.snapshot import Owners
 from stowplan_autoscaling.inputs.keys import Key
 

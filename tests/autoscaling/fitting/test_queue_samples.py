@@ -4,8 +4,8 @@ import numpy as np
 import pytest
 
 from stowplan_autoscaling.fitting.history import History, Series, Signal
-from stowplan_autoscaling.fitting.queues import RecordedQueues, UnfittedError
-from stowplan_autoscaling.fitting.workers import arrival_rates
+from stowplan_autoscaling.fitting.queues.series import RecordedQueues, UnfittedError
+from stowplan_autoscaling.fitting.queues.workers import arrival_rates
 from stowplan_autoscaling.fitting.workloads import Workload
 from stowplan_autoscaling.inputs.keys import Key
 from stowplan_autoscaling.inputs.scaler_metrics import ScalerMetric

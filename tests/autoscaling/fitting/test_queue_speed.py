@@ -6,7 +6,7 @@ from dataclasses import replace
 import numpy as np
 import pytest
 
-from stowplan_autoscaling.fitting.queue_speed import speed_of
+from stowplan_autoscaling.fitting.queues.speed import speed_of
 from support.queues import fluid_queue
 
 TIMES = np.arange(0, 1800, 30)

@@ -2,8 +2,8 @@
 
 import pytest
 
-from stowplan_autoscaling.experiment.backtest import backtest_of
-from stowplan_autoscaling.experiment.run_tables import read_rows
+from stowplan_autoscaling.experiment.confidence.backtest import backtest_of
+from stowplan_autoscaling.experiment.measures.run_tables import read_rows
 from stowplan_autoscaling.inputs.errors import InputError
 from stowplan_autoscaling.results import read_summary
 

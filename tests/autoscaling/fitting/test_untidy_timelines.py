@@ -6,13 +6,13 @@ import numpy as np
 import pytest
 
 from stowplan_autoscaling.fitting.history import History, Series, Signal
-from stowplan_autoscaling.fitting.lifecycles import rollouts
-from stowplan_autoscaling.fitting.node_losses import NodeLosses
-from stowplan_autoscaling.fitting.nodes import RecordedNode, recorded_nodes
-from stowplan_autoscaling.fitting.one_off_pods import OneOffPods
+from stowplan_autoscaling.fitting.jobs.one_off_pods import OneOffPods
+from stowplan_autoscaling.fitting.jobs.pod_runs import pod_runs
+from stowplan_autoscaling.fitting.nodes.counts import RecordedNode, recorded_nodes
+from stowplan_autoscaling.fitting.nodes.losses import NodeLosses
 from stowplan_autoscaling.fitting.output import Output
-from stowplan_autoscaling.fitting.pod_runs import pod_runs
 from stowplan_autoscaling.fitting.snapshot import Owners
+from stowplan_autoscaling.fitting.timeline.lifecycles import rollouts
 from stowplan_autoscaling.inputs.keys import Key
 from stowplan_autoscaling.loading.load import load_simulation
 from support.drill_clusters import Cluster

@@ -6,7 +6,7 @@ import numpy as np
 import pytest
 
 from stowplan_autoscaling.fitting import History, Series, Signal
-from stowplan_autoscaling.fitting.warm_ups import warm_up_of
+from stowplan_autoscaling.fitting.usage.warm_ups import warm_up_of
 from stowplan_autoscaling.fitting.workloads import Workload
 from stowplan_autoscaling.inputs.keys import Key
 

@@ -3,9 +3,9 @@
 import numpy as np
 import pytest
 
-from stowplan_autoscaling.experiment.run_tables import read_rows
-from stowplan_autoscaling.fitting.incidents import incidents
-from stowplan_autoscaling.fitting.memory import dependence
+from stowplan_autoscaling.experiment.measures.run_tables import read_rows
+from stowplan_autoscaling.fitting.usage.incidents import incidents
+from stowplan_autoscaling.fitting.usage.memory import dependence
 from stowplan_autoscaling.inputs.errors import InputError
 from support.recorded_cluster import hpa
 

@@ -2,7 +2,7 @@
 
 import json
 
-from stowplan_autoscaling.experiment.cell import run_cell
+from stowplan_autoscaling.experiment.executors.cell import run_cell
 from stowplan_autoscaling.loading.load import load_simulation
 from stowplan_autoscaling.results import read_summary
 

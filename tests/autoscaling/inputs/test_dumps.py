@@ -10,7 +10,8 @@ from typing import Any
 
 import pytest
 
-from stowplan_autoscaling.inputs import InputError, json_reader, load_cluster
+from stowplan_autoscaling.inputs import InputError, load_cluster
+from stowplan_autoscaling.inputs.formats import json_reader
 
 
 def meta(name: str, **more: Any) -> dict[str, Any]:

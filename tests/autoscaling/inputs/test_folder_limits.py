@@ -5,7 +5,8 @@ import os
 
 import pytest
 
-from stowplan_autoscaling.inputs import InputError, sources
+from stowplan_autoscaling.inputs import InputError
+from stowplan_autoscaling.inputs.formats import sources
 
 
 @pytest.mark.parametrize(("suffix", "said"), [("json.gz", "10 kB when"), ("yaml.gz", "5 kB of YAML")])

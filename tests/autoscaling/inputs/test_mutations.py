@@ -13,7 +13,8 @@ import yaml
 from hypothesis import given
 from hypothesis import strategies as st
 
-from stowplan_autoscaling.inputs import InputError, json_reader, load_cluster
+from stowplan_autoscaling.inputs import InputError, load_cluster
+from stowplan_autoscaling.inputs.formats import json_reader
 
 MANIFESTS = """
 apiVersion: v1

@@ -7,8 +7,8 @@ import pytest
 
 from autoscaling.cosim.volume_scenes import EBS, EBS_ZONE, ZONE, claim, csi_node, storage_class, volume, zonal_node
 from stowplan_autoscaling.inputs.decode import KINDS
-from stowplan_autoscaling.inputs.drivers import ASSUMED_DRIVER, ASSUMED_FILE_DRIVER, terms_of
-from stowplan_autoscaling.inputs.storage import complete_storage
+from stowplan_autoscaling.inputs.storage.drivers import ASSUMED_DRIVER, ASSUMED_FILE_DRIVER, terms_of
+from stowplan_autoscaling.inputs.storage.objects import complete_storage
 from stowplan_scheduler.objects import PersistentVolume, PersistentVolumeClaim, StorageClass
 
 NODES = [zonal_node("n0", "a"), zonal_node("n1", "b")]

@@ -7,8 +7,8 @@ from io import BytesIO
 import pytest
 
 from stowplan_autoscaling.inputs import InputError
-from stowplan_autoscaling.inputs.amounts import Amount, in_bytes, parse_amount
-from stowplan_autoscaling.inputs.table import read_table
+from stowplan_autoscaling.inputs.formats.amounts import Amount, in_bytes, parse_amount
+from stowplan_autoscaling.inputs.formats.table import read_table
 
 CLEAN = "name,size\na,1200.5\nb,20\n"
 

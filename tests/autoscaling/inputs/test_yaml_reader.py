@@ -12,7 +12,7 @@ from hypothesis import given
 from hypothesis import strategies as st
 
 from stowplan_autoscaling.inputs.errors import InputError
-from stowplan_autoscaling.inputs.yaml_reader import read_yaml
+from stowplan_autoscaling.inputs.formats.yaml_reader import read_yaml
 from stowplan_scheduler.config.document import to_json
 from stowplan_scheduler.config.yaml_text import parse_yaml
 

@@ -12,9 +12,9 @@ from pydantic import ValidationError
 from stowplan_autoscaling.cluster.kubelet import probe_of
 from stowplan_autoscaling.hpa.objects import HorizontalPodAutoscaler
 from stowplan_autoscaling.inputs import decode
-from stowplan_autoscaling.loading.fields import RULES, Use, use_of
-from stowplan_autoscaling.loading.kinds import KINDS, kind_of
 from stowplan_autoscaling.loading.readers import is_kept
+from stowplan_autoscaling.loading.schema.fields import RULES, Use, use_of
+from stowplan_autoscaling.loading.schema.kinds import KINDS, kind_of
 from stowplan_autoscaling.loading.typed import TYPES
 from stowplan_autoscaling.spec.karpenter import ClassSpec, PoolSpec
 

@@ -2,7 +2,7 @@
 
 import pytest
 
-from stowplan_autoscaling.loading.pod_security import violations
+from stowplan_autoscaling.loading.admission.pod_security import violations
 
 SHARED = {"runAsNonRoot": True, "seccompProfile": {"type": "RuntimeDefault"}}
 OWN = {"allowPrivilegeEscalation": False, "capabilities": {"drop": ["ALL"]}}

@@ -21,8 +21,8 @@ from autoscaling.pools.objects import (
     said,
 )
 from live.prediction import write_catalogue
-from stowplan_autoscaling.changes.loaded import records_between
-from stowplan_autoscaling.experiment.settings import changes, settings_of_all
+from stowplan_autoscaling.diff.loaded import records_between
+from stowplan_autoscaling.experiment.aggregation.settings import changes, settings_of_all
 from stowplan_autoscaling.inputs.errors import InputError
 from stowplan_autoscaling.kernel import MINUTE
 from stowplan_autoscaling.results import NodeRecord

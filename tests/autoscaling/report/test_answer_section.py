@@ -2,8 +2,8 @@
 
 import pytest
 
-from stowplan_autoscaling.answers.blocks import Answer, Cell, Column, Listing, Table
 from stowplan_autoscaling.report.answer import answer_section
+from stowplan_autoscaling.text.blocks import Answer, Cell, Column, Listing, Table
 
 
 @pytest.mark.parametrize(("rows", "visible"), [(25, 25), (3000, 25)])

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import numpy as np
 
-from stowplan_autoscaling.experiment.pods import PARTS, Pods
+from stowplan_autoscaling.experiment.measures.pods import PARTS, Pods
 from stowplan_autoscaling.report.runs import CandidateRuns
 from stowplan_autoscaling.report.waiting import build
 

@@ -8,7 +8,7 @@ import pytest
 
 from conformance.api_fields import TABLE, text
 from stowplan_autoscaling.inputs.errors import FieldError
-from stowplan_autoscaling.loading.checks.api_fields import check_fields
+from stowplan_autoscaling.loading.validation.api_fields import check_fields
 
 
 def test_the_table_is_that_of_the_pinned_client() -> None:

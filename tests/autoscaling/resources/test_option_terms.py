@@ -3,7 +3,7 @@
 import pytest
 
 from stowplan_autoscaling.spec.gap_codes import GAP_CODES
-from stowplan_autoscaling.terms import Term, resource_terms, simulation_terms
+from stowplan_autoscaling.text.terms import Term, resource_terms, simulation_terms
 
 
 def test_each_reader_gets_its_own_name_of_a_setting():

@@ -7,7 +7,7 @@ from typing import Any
 import pytest
 
 from stowplan_autoscaling.inputs.errors import FieldError
-from stowplan_autoscaling.loading.checks.pods import check_pod
+from stowplan_autoscaling.loading.validation.pods import check_pod
 
 HTTP: dict[str, Any] = {"httpGet": {"path": "/", "port": 80}}
 LABEL = "must be lower case letters, digits and '-', 63 at most, with a letter or digit at both ends"

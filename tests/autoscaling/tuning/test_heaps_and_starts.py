@@ -5,7 +5,7 @@ from copy import deepcopy
 
 import pytest
 
-from stowplan_autoscaling.loading.heaps import Heap, heaps_of
+from stowplan_autoscaling.loading.workloads.heaps import Heap, heaps_of
 from stowplan_autoscaling.tuning import Rules
 from stowplan_autoscaling.tuning.floors import limit_floors, request_floors
 from stowplan_autoscaling.tuning.unpatched import operator_notes

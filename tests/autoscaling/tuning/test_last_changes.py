@@ -6,7 +6,7 @@ import numpy as np
 import pytest
 
 from stowplan_autoscaling.fitting import History, Series, Signal
-from stowplan_autoscaling.fitting.lookback import LongHistory, lookback_of
+from stowplan_autoscaling.fitting.lookback.reducing import LongHistory, lookback_of
 from stowplan_autoscaling.fitting.output import timestamp
 from stowplan_autoscaling.tuning.usage import LastChange
 from support.recorded_cluster import START, hpa

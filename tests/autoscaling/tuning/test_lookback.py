@@ -4,7 +4,7 @@ import numpy as np
 import pytest
 
 from stowplan_autoscaling.fitting import History, Series, Signal
-from stowplan_autoscaling.fitting.lookback import LongHistory, days_of, lookback_of
+from stowplan_autoscaling.fitting.lookback.reducing import LongHistory, days_of, lookback_of
 from support.recorded_cluster import hpa
 from support.tuning import deployment
 

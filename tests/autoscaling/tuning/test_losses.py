@@ -2,7 +2,7 @@
 
 import pytest
 
-from stowplan_autoscaling.answers.markdown import markdown
+from stowplan_autoscaling.text.markdown import markdown
 from stowplan_autoscaling.tuning import Budget, Rules
 from stowplan_autoscaling.tuning.answer import answer_of
 from stowplan_autoscaling.tuning.losses import Loss

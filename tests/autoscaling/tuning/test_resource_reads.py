@@ -5,7 +5,7 @@ from dataclasses import replace
 
 import pytest
 
-from stowplan_autoscaling.loading.downward import read_gaps, reads_of
+from stowplan_autoscaling.loading.workloads.downward import read_gaps, reads_of
 from stowplan_autoscaling.tuning import Rules
 from stowplan_autoscaling.tuning.floors import growth_floors
 from stowplan_autoscaling.tuning.sizing import sizing_of

@@ -4,7 +4,8 @@ import io
 
 import pytest
 
-from stowplan_autoscaling.answers.blocks import (
+from stowplan_autoscaling.report.answer import Picture, answer_section
+from stowplan_autoscaling.text.blocks import (
     Answer,
     Cell,
     Column,
@@ -14,8 +15,7 @@ from stowplan_autoscaling.answers.blocks import (
     Paragraph,
     Table,
 )
-from stowplan_autoscaling.answers.markdown import markdown
-from stowplan_autoscaling.report.answer import Picture, answer_section
+from stowplan_autoscaling.text.markdown import markdown
 from stowplan_operator.cli.output.answer import print_answer
 
 CARD = FindingCard(

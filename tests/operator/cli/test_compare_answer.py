@@ -8,8 +8,6 @@ import pytest
 from markdown_it import MarkdownIt
 from msgspec.structs import replace
 
-from stowplan_autoscaling.answers.blocks import Answer, Paragraph
-from stowplan_autoscaling.answers.markdown import escaped, markdown
 from stowplan_autoscaling.experiment.comparison import (
     Finding,
     Rank,
@@ -21,6 +19,8 @@ from stowplan_autoscaling.experiment.comparison import (
 from stowplan_autoscaling.experiment.wording.answer import answer_of
 from stowplan_autoscaling.experiment.wording.explanations import change_explanations, replicas_for_requests
 from stowplan_autoscaling.experiment.wording.parts import ranking_table
+from stowplan_autoscaling.text.blocks import Answer, Paragraph
+from stowplan_autoscaling.text.markdown import escaped, markdown
 from stowplan_operator.cli.output.answer import print_answer
 from stowplan_operator.cli.output.compare_tables import print_comparison
 from support.comparisons import BACKTEST

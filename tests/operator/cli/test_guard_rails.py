@@ -10,7 +10,7 @@ from click.testing import CliRunner
 
 from autoscaling.cosim.scenes import deployment, node
 from stowplan_autoscaling.experiment import read_comparison
-from stowplan_autoscaling.experiment.directory import MARKER_FILE
+from stowplan_autoscaling.experiment.storage.directory import MARKER_FILE
 from stowplan_autoscaling.loading.checks import totals
 from stowplan_autoscaling.report.runs import load_runs
 from stowplan_autoscaling.results.folder import replace_file

@@ -13,7 +13,7 @@ from autoscaling.cosim.scenes import deployment, node, scene, visits
 from stowplan_autoscaling.inputs import InputError, load_cluster
 from stowplan_autoscaling.resources import load_simulation
 from stowplan_operator.cli import cli
-from stowplan_operator.planning.change import Proposal, ProposedChange
+from stowplan_operator.planning.proposal.change import Proposal, ProposedChange
 
 CLUSTER = yaml.safe_dump_all([node("n1"), node("n2"), deployment(replicas=2)])
 PACKING = {

@@ -1,6 +1,6 @@
 """One page of metrics for all child workers."""
 
-from stowplan_operator.handlers.child_metrics import merged
+from stowplan_operator.handlers.workers.child_metrics import merged
 
 PAGE = b"""# HELP pods Pods.
 # TYPE pods gauge

@@ -15,9 +15,9 @@ from typing import Any, Final
 
 import pytest
 
-from stowplan_operator.handlers.children import ChildSettings, ChildWorkers
-from stowplan_operator.handlers.groups import GroupPlan
 from stowplan_operator.handlers.observed import Health, WorkerReport
+from stowplan_operator.handlers.workers.children import ChildSettings, ChildWorkers
+from stowplan_operator.handlers.workers.groups import GroupPlan
 from support.processes import is_alive
 
 SUPPORT: Final = Path(__file__).resolve().parents[2] / "support"
@@ -240,8 +240,8 @@ def test_workers_end_with_an_operator_that_is_killed(tmp_path: Path) -> None:
     program = f"""
 import asyncio, sys
 from pathlib import Path
-from stowplan_operator.handlers.children import ChildSettings, ChildWorkers
-from stowplan_operator.handlers.groups import GroupPlan
+from stowplan_operator.handlers.workers.children import ChildSettings, ChildWorkers
+from stowplan_operator.handlers.workers.groups import GroupPlan
 from stowplan_operator.handlers.observed import Health
 
 async def main():

@@ -14,10 +14,10 @@ from aiohttp.test_utils import TestServer
 from deploy.linter import lint
 from stowplan_operator.api.client import ApiClient
 from stowplan_operator.api.errors import ForbiddenError
-from stowplan_operator.handlers import deployments
-from stowplan_operator.handlers.deployments import DeployedWorkers, DeploymentSettings, objects_of, trouble_of
-from stowplan_operator.handlers.groups import GroupPlan
 from stowplan_operator.handlers.observed import Health
+from stowplan_operator.handlers.workers import deployments
+from stowplan_operator.handlers.workers.deployments import DeployedWorkers, DeploymentSettings, objects_of, trouble_of
+from stowplan_operator.handlers.workers.groups import GroupPlan
 
 PLAN: Final = GroupPlan(name="batch", text="{}", replicas=2, runtime="Deployment")
 SETTINGS: Final = DeploymentSettings(namespace="stowplan-system", image="stowplan:0.6.0")

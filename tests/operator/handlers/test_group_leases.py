@@ -11,7 +11,7 @@ import pytest
 from stowplan_operator.api.call import Call, Reply, encode
 from stowplan_operator.api.client import ApiClient
 from stowplan_operator.api.errors import ApiError
-from stowplan_operator.handlers.group_leases import ABANDONED_SECONDS, AGAIN_SECONDS, GroupLeases, release_lease
+from stowplan_operator.handlers.workers.group_leases import ABANDONED_SECONDS, AGAIN_SECONDS, GroupLeases, release_lease
 
 
 class Server(ApiClient):

@@ -4,8 +4,8 @@ from __future__ import annotations
 
 import pytest
 
-from stowplan_operator.handlers.choosing import ProblemError
-from stowplan_operator.handlers.compiling import ProfileCompiler
+from stowplan_operator.handlers.profiles.choosing import ProblemError
+from stowplan_operator.handlers.profiles.compiling import ProfileCompiler
 from stowplan_operator.worker.configuration import parse_configuration
 from support.situations import Cluster, profile
 

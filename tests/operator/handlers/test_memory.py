@@ -14,7 +14,7 @@ import pytest
 
 from stowplan_operator.api.call import Call, Reply, encode
 from stowplan_operator.api.client import ApiClient
-from stowplan_operator.handlers.accepted import (
+from stowplan_operator.handlers.profiles.accepted import (
     MOST_BYTES,
     Accepted,
     Memory,
@@ -22,7 +22,7 @@ from stowplan_operator.handlers.accepted import (
     decode_memory,
     encode_memory,
 )
-from stowplan_operator.handlers.memory_store import MemoryStore
+from stowplan_operator.handlers.profiles.memory_store import MemoryStore
 
 LIMIT = 1 << 20
 """The API server's, for all values of a ConfigMap together."""

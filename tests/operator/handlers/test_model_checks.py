@@ -11,12 +11,12 @@ import pytest
 from hypothesis import given, settings
 from hypothesis import strategies as st
 
-from stowplan_operator.handlers.choosing import ProblemError
 from stowplan_operator.handlers.model_checking import ModelChecking
 from stowplan_operator.handlers.model_checks import check_model
 from stowplan_operator.handlers.model_status import verdict_key
 from stowplan_operator.handlers.names import NODE_POOL, SIMULATION
 from stowplan_operator.handlers.observed import observed
+from stowplan_operator.handlers.profiles.choosing import ProblemError
 from support.sweeps import sampled
 
 POOL: Final[dict[str, Any]] = {

@@ -2,9 +2,9 @@
 
 import pytest
 
-from stowplan_autoscaling.loading.running_schedulers import running_schedulers
-from stowplan_operator.handlers.groups import NO_RUNTIME, GroupSettings
-from stowplan_operator.planning.scheduler_baseline import with_base_schedulers
+from stowplan_autoscaling.loading.schedulers.running import running_schedulers
+from stowplan_operator.handlers.workers.groups import NO_RUNTIME, GroupSettings
+from stowplan_operator.planning.proposal.scheduler_baseline import with_base_schedulers
 from stowplan_operator.snapshot.redaction import redact
 from stowplan_operator.snapshot.writing import SnapshotResult, _active
 from support.situations import BAD, PACK, SETTINGS, Cluster, profile

@@ -5,9 +5,9 @@ from __future__ import annotations
 import json
 from typing import Any
 
-from stowplan_operator.handlers.choosing import choose
 from stowplan_operator.handlers.observed import observed
-from stowplan_operator.handlers.url_verdicts import UrlVerdict
+from stowplan_operator.handlers.profiles.choosing import choose
+from stowplan_operator.handlers.profiles.url_verdicts import UrlVerdict
 from support.situations import COMPILER, PACK, Cluster, profile
 
 URL, OTHER = "https://extender.mon.svc/", "https://other.mon.svc/"

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from stowplan_operator.handlers.shadow_status import shadow_figures, shadow_summary
+from stowplan_operator.handlers.profiles.shadow_status import shadow_figures, shadow_summary
 
 COUNTS = {"decided": 12, "placed": 8, "agreed": 5, "tied": 1, "wouldNotFit": 1, "unsupported": 3, "failed": 0}
 

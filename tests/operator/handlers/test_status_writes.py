@@ -6,7 +6,7 @@ from typing import Any, Final
 
 import pytest
 
-from stowplan_operator.handlers.figures import last_write
+from stowplan_operator.handlers.profiles.figures import last_write
 from stowplan_operator.handlers.reconcile import differs
 from stowplan_scheduler.timestamps import parse_time
 

@@ -12,12 +12,12 @@ from stowplan_operator.api.client import ApiClient
 from stowplan_operator.api.errors import ForbiddenError
 from stowplan_operator.api.events import EventWriter
 from stowplan_operator.handlers import term
-from stowplan_operator.handlers.groups import GroupPlan
 from stowplan_operator.handlers.metrics import OperatorMetrics
 from stowplan_operator.handlers.names import PROFILE
 from stowplan_operator.handlers.objects import Objects
 from stowplan_operator.handlers.observed import Health, RunningProfile, WorkerReport
 from stowplan_operator.handlers.term import Term, TermSettings
+from stowplan_operator.handlers.workers.groups import GroupPlan
 from stowplan_operator.worker.settings import Mode
 from support.situations import COMPILER, SETTINGS, profile
 

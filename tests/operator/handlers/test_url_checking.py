@@ -5,8 +5,8 @@ from __future__ import annotations
 import asyncio
 from collections.abc import Callable, Sequence
 
-from stowplan_operator.handlers.url_checking import UrlChecking
-from stowplan_operator.handlers.url_verdicts import UrlVerdict
+from stowplan_operator.handlers.profiles.url_checking import UrlChecking
+from stowplan_operator.handlers.profiles.url_verdicts import UrlVerdict
 from stowplan_operator.net import UrlRules, parse_network
 from support.names import Names
 

@@ -9,7 +9,7 @@ from msgspec.structs import replace
 
 from gitops.monitoring import MONITORING
 from stowplan_operator.handlers.observed import Health, WorkerReport, heard
-from stowplan_operator.handlers.work_status import HOLD_MINUTES
+from stowplan_operator.handlers.profiles.work_status import HOLD_MINUTES
 from stowplan_operator.resources.profile_status import SchedulerProfileStatus
 from stowplan_operator.worker.settings import Mode
 from stowplan_scheduler.objects import Namespace, ObjectMeta, OwnerReference

@@ -4,9 +4,9 @@ from __future__ import annotations
 
 import pytest
 
-from stowplan_operator.handlers.deployments import DeploymentSettings, objects_of
-from stowplan_operator.handlers.groups import GroupPlan
-from stowplan_operator.handlers.worker_pod import inherited_from, read_worker_pod
+from stowplan_operator.handlers.workers.deployments import DeploymentSettings, objects_of
+from stowplan_operator.handlers.workers.groups import GroupPlan
+from stowplan_operator.handlers.workers.worker_pod import inherited_from, read_worker_pod
 
 SECRET = {"secretKeyRef": {"name": "s", "key": "k"}}
 NODES = {"requiredDuringSchedulingIgnoredDuringExecution": {"nodeSelectorTerms": []}}

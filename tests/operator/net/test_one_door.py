@@ -16,10 +16,10 @@ MAY = {
     "api/client.py": "the API server of the kubeconfig or of the pod's environment",
     "api/connection.py": "the same",
     "api/errors.py": "names of errors",
-    "handlers/children.py": "child workers, on loopback",
-    "handlers/deployments.py": "workers' pods, at the addresses that the API server names",
+    "handlers/workers/children.py": "child workers, on loopback",
+    "handlers/workers/deployments.py": "workers' pods, at the addresses that the API server names",
     "handlers/kopf_thread.py": "the API server, for kopf",
-    "handlers/url_checking.py": "nobody: it has names looked up by net/lookup.py",
+    "handlers/profiles/url_checking.py": "nobody: it has names looked up by net/lookup.py",
     "net/fetch.py": "URLs of custom resources, guarded",
     "net/lookup.py": "names of such URLs",
     "net/resolving.py": "names of such URLs",
@@ -64,7 +64,7 @@ def test_no_other_module_can_ask_a_url(repository: Path) -> None:
 
 
 def test_the_only_urls_in_custom_resources_are_those_of_extenders(repository: Path) -> None:
-    """A new one has to be checked like these (resources/url_checks.py, handlers/url_checking.py)."""
+    """A new one has to be checked like these (resources/url_checks.py, handlers/profiles/url_checking.py)."""
     found = set()
     for path in (repository / "crds").glob("*.stowplan.io.yaml"):
         definition = yaml.safe_load(path.read_text(encoding="utf-8"))

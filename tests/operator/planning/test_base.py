@@ -7,9 +7,9 @@ import msgspec
 import pytest
 from click.testing import CliRunner
 
-from stowplan_autoscaling.changes.effects import changes_between
+from stowplan_autoscaling.diff.effects import changes_between
 from stowplan_autoscaling.experiment import LocalExecutor, plan_of
-from stowplan_autoscaling.experiment.directory import claim
+from stowplan_autoscaling.experiment.storage.directory import claim
 from stowplan_autoscaling.fitting.directory import write_files
 from stowplan_autoscaling.inputs import InputError
 from stowplan_autoscaling.inputs.config_maps import FORBIDDEN, SNAPSHOT

@@ -17,9 +17,9 @@ from stowplan_autoscaling.drills import Rehearsal, Settings
 from stowplan_autoscaling.drills.runs import Runs
 from stowplan_autoscaling.edits.remedy import Remedy, Setting
 from stowplan_autoscaling.experiment import compare, plan_of
-from stowplan_autoscaling.experiment.executor import Silent
-from stowplan_autoscaling.experiment.fix_run import with_tried_fixes
-from stowplan_autoscaling.experiment.runner import InProcess
+from stowplan_autoscaling.experiment.executors.executor import Silent
+from stowplan_autoscaling.experiment.executors.runner import InProcess
+from stowplan_autoscaling.experiment.fixes.trials import with_tried_fixes
 from stowplan_autoscaling.experiment.short_runs import ShortRuns
 from stowplan_autoscaling.results.findings.codes import CODES, REASONS
 from stowplan_autoscaling.results.findings.edits import Fixes

@@ -7,16 +7,16 @@ from datetime import datetime, timedelta
 import numpy as np
 import pytest
 
-from stowplan_autoscaling.cosim.caps import can_add
+from stowplan_autoscaling.cosim.rehearsals.caps import can_add
 from stowplan_autoscaling.experiment import plan_of
-from stowplan_autoscaling.experiment.rollout_check import Releases, rollout_findings
-from stowplan_autoscaling.fitting.incidents import NO_HISTORY
-from stowplan_autoscaling.fitting.rewind import rewound
+from stowplan_autoscaling.experiment.checks.rollout import Releases, rollout_findings
 from stowplan_autoscaling.fitting.snapshot import Owners
-from stowplan_autoscaling.fitting.symptoms import symptoms_of
+from stowplan_autoscaling.fitting.survey.symptoms import symptoms_of
+from stowplan_autoscaling.fitting.timeline.rewind import rewound
+from stowplan_autoscaling.fitting.usage.incidents import NO_HISTORY
+from stowplan_autoscaling.loading.demand.recording import NODES, Recorded
 from stowplan_autoscaling.loading.pools.autoscaler_health import AutoscalerHealth, health_of
 from stowplan_autoscaling.loading.pools.failing_pools import held_pools
-from stowplan_autoscaling.loading.recording import NODES, Recorded
 from stowplan_operator.snapshot.redaction import redact
 from support.drill_clusters import Cluster
 from support.eks_dump import SINCE, stored, workload

@@ -4,7 +4,7 @@ import json
 
 import pytest
 
-from stowplan_autoscaling.experiment.reviewing import without_runs
+from stowplan_autoscaling.experiment.aggregation.reviewing import without_runs
 from stowplan_autoscaling.experiment.wording.changes import change_blocks
 from support.edits import built_in, custom, proposed
 from support.pull_requests import workload

@@ -5,10 +5,10 @@ from copy import deepcopy
 
 import pytest
 
-from stowplan_autoscaling.changes.effects import changes_between
+from stowplan_autoscaling.diff.effects import changes_between
 from stowplan_autoscaling.experiment import plan_of
 from stowplan_operator.planning import Inputs, Proposal, prepared
-from stowplan_operator.planning.change import ProposedChange, storable
+from stowplan_operator.planning.proposal.change import ProposedChange, storable
 from support.drill_clusters import Cluster
 from support.eks_dump import stored, workload
 from support.priced_clusters import grouped

@@ -5,8 +5,8 @@ import json
 import pytest
 
 from stowplan_autoscaling.experiment import plan_of
-from stowplan_autoscaling.experiment.rollout_check import Releases
-from stowplan_autoscaling.experiment.static_checks import static_findings
+from stowplan_autoscaling.experiment.checks.rollout import Releases
+from stowplan_autoscaling.experiment.checks.static import static_findings
 from stowplan_autoscaling.inputs.errors import InputError
 from stowplan_operator.planning import Inputs, Proposal, prepared
 from stowplan_operator.snapshot.anonymizer import Anonymizer

@@ -8,13 +8,13 @@ import pytest
 import yaml
 from click.testing import CliRunner
 
-from stowplan_autoscaling.changes.manifests import Diff
+from stowplan_autoscaling.diff.manifests import Diff
 from stowplan_autoscaling.experiment import read_comparison
 from stowplan_autoscaling.inputs import InputError
 from stowplan_autoscaling.loading.owners import put
 from stowplan_operator.cli import cli
 from stowplan_operator.planning import Proposal
-from stowplan_operator.planning.change import ProposedChange
+from stowplan_operator.planning.proposal.change import ProposedChange
 from support.pull_requests import CHART, CONFIG, workload
 
 APPLICATION = {"apiVersion": "argoproj.io/v1alpha1", "kind": "Application", "metadata": {"name": "web"}}

@@ -3,8 +3,8 @@
 import pytest
 import yaml
 
-from stowplan_autoscaling.changes.loaded import records_between
-from stowplan_autoscaling.changes.view import diff_of
+from stowplan_autoscaling.diff.loaded import records_between
+from stowplan_autoscaling.diff.view import diff_of
 from stowplan_autoscaling.edits.edit import Identity
 from stowplan_autoscaling.experiment import plan_of
 from stowplan_autoscaling.inputs import InputError

@@ -9,7 +9,7 @@ import yaml
 
 from stowplan_autoscaling.edits.edit import ObjectEdit
 from stowplan_operator.planning import Proposal, plan
-from stowplan_operator.planning.edits.manifest_undo import ManifestUndo
+from stowplan_operator.planning.proposal.overrides.manifest_undo import ManifestUndo
 from support.provider_settings import scheduler_profile
 from support.pull_requests import CONFIG, HPA, workload
 

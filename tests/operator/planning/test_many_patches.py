@@ -3,7 +3,7 @@
 import pytest
 
 from stowplan_autoscaling.edits import component
-from stowplan_operator.planning.change import Proposal, ProposedChange
+from stowplan_operator.planning.proposal.change import Proposal, ProposedChange
 from support.tuning import deployment, kustomized
 
 CLUSTER = [deployment("web"), deployment("api")]

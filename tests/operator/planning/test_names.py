@@ -9,8 +9,8 @@ from hypothesis import strategies as st
 
 from stowplan_autoscaling.edits.component import components_of
 from stowplan_autoscaling.edits.edit import ObjectEdit
-from stowplan_autoscaling.inputs.yaml_reader import read_yaml
-from stowplan_autoscaling.inputs.yaml_writer import dumped
+from stowplan_autoscaling.inputs.formats.yaml_reader import read_yaml
+from stowplan_autoscaling.inputs.formats.yaml_writer import dumped
 from stowplan_autoscaling.loading.owners import put
 from support.commands import invoke
 from support.prometheus import serving

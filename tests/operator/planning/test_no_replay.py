@@ -8,7 +8,7 @@ from pathlib import Path
 
 import pytest
 
-from stowplan_autoscaling.experiment.runner import InProcess
+from stowplan_autoscaling.experiment.executors.runner import InProcess
 from stowplan_autoscaling.fitting.output import timestamp
 from stowplan_autoscaling.loading.owners import template_in
 from stowplan_autoscaling.tuning import Budget, Rules

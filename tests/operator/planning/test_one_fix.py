@@ -6,8 +6,8 @@ import pytest
 from msgspec.structs import replace
 
 from stowplan_autoscaling.cosim import Run
-from stowplan_autoscaling.experiment.rollout_check import Releases
-from stowplan_autoscaling.experiment.static_checks import static_findings
+from stowplan_autoscaling.experiment.checks.rollout import Releases
+from stowplan_autoscaling.experiment.checks.static import static_findings
 from stowplan_autoscaling.experiment.wording.narrowing import narrowed
 from stowplan_autoscaling.resources import load_simulation
 from stowplan_autoscaling.results import NullSink

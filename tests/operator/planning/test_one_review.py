@@ -8,11 +8,11 @@ from msgspec.structs import replace
 
 from live.applies.edits import EDITS, draw
 from live.applies.objects import autoscaler, key, template, workload
-from stowplan_autoscaling.changes.loaded import records_between
-from stowplan_autoscaling.changes.view import diff_of
+from stowplan_autoscaling.diff.loaded import records_between
+from stowplan_autoscaling.diff.view import diff_of
 from stowplan_autoscaling.experiment import plan_of, read_comparison
 from stowplan_operator.planning import Inputs, Proposal, plan, prepared
-from stowplan_operator.planning.change import ProposedChange
+from stowplan_operator.planning.proposal.change import ProposedChange
 from support.edits import proposed, snapshot_of
 from support.four_ways import manifests, options_by_way, outcomes, write_cluster
 from support.pull_requests import NODE

@@ -2,7 +2,7 @@
 
 import pytest
 
-from stowplan_autoscaling.changes.manifests import Diff
+from stowplan_autoscaling.diff.manifests import Diff
 from stowplan_autoscaling.experiment import plan_of
 from stowplan_autoscaling.loading.changed_fields import rolls_out
 from stowplan_autoscaling.loading.owners import put

@@ -3,13 +3,13 @@
 import pytest
 
 from stowplan_autoscaling.cosim import Run
-from stowplan_autoscaling.loading.timeline import template_object
+from stowplan_autoscaling.loading.demand.timeline import template_object
 from stowplan_autoscaling.resources import load_simulation
 from stowplan_autoscaling.results import NullSink
 from stowplan_autoscaling.results.findings.edits import set_argument
 from stowplan_autoscaling.spec.timeline import PodTemplate
 from stowplan_operator.planning import Inputs, Proposal, plan
-from stowplan_operator.planning.change import ProposedChange
+from stowplan_operator.planning.proposal.change import ProposedChange
 from support import job_pods
 from support.drill_clusters import ZONE, Cluster
 from support.eks_dump import stored, template

@@ -6,16 +6,16 @@ from copy import deepcopy
 import pytest
 from msgspec.structs import replace
 
-from stowplan_autoscaling.changes.effects import changes_between
-from stowplan_autoscaling.changes.exercised import is_exercised
-from stowplan_autoscaling.cosim.stripping import stripped
+from stowplan_autoscaling.cosim.rehearsals.stripping import stripped
+from stowplan_autoscaling.diff.effects import changes_between
+from stowplan_autoscaling.diff.exercised import is_exercised
 from stowplan_autoscaling.experiment import plan_of
-from stowplan_autoscaling.experiment.footprints import Footprint
+from stowplan_autoscaling.experiment.checks.rebuilt import may_crowd_out_jobs, rebuilt_findings
+from stowplan_autoscaling.experiment.checks.rollout import Releases
+from stowplan_autoscaling.experiment.checks.static import static_findings
 from stowplan_autoscaling.experiment.judging.later_cost import cost_rulings
-from stowplan_autoscaling.experiment.rebuilt_check import may_crowd_out_jobs, rebuilt_findings
-from stowplan_autoscaling.experiment.rollout_check import Releases
-from stowplan_autoscaling.experiment.static_checks import static_findings
-from stowplan_autoscaling.loading.applying import CHANGED
+from stowplan_autoscaling.experiment.measures.footprints import Footprint
+from stowplan_autoscaling.loading.admission.applying import CHANGED
 from stowplan_autoscaling.loading.owners import at, put, template_of
 from support.drill_clusters import ZONE, Cluster
 from support.eks_dump import stored, template, workload

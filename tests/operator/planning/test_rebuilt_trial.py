@@ -4,7 +4,7 @@ import pytest
 
 from stowplan_autoscaling.ecosystem.workloads import WORKLOAD_KINDS
 from stowplan_autoscaling.experiment import plan_of
-from stowplan_autoscaling.loading.fields import RULES
+from stowplan_autoscaling.loading.schema.fields import RULES
 from support.drill_clusters import Cluster
 from support.furnished_clusters import furnished
 from support.rebuilt_trial import ask, outages

@@ -6,8 +6,8 @@ import pytest
 
 from stowplan_autoscaling.edits.edit import ObjectEdit
 from stowplan_autoscaling.inputs.errors import InputError
-from stowplan_operator.planning.change import Proposal, ProposedChange
-from stowplan_operator.planning.mistakes import refuse_mistakes
+from stowplan_operator.planning.proposal.change import Proposal, ProposedChange
+from stowplan_operator.planning.proposal.mistakes import refuse_mistakes
 from support.drill_clusters import Cluster
 
 VERSIONS = {

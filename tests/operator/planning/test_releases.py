@@ -3,11 +3,11 @@
 import pytest
 from click.testing import CliRunner
 
-from stowplan_autoscaling.changes.manifests import Diff
+from stowplan_autoscaling.diff.manifests import Diff
 from stowplan_autoscaling.experiment.wording.field_phrases import phrases_of
 from stowplan_autoscaling.loading.owners import put
 from stowplan_operator.cli import cli
-from stowplan_operator.planning.review import gaps_of
+from stowplan_operator.planning.proposal.review import gaps_of
 from support.pull_requests import CHART, CONFIG, workload
 
 FLUX = {"helm.toolkit.fluxcd.io/name": "db"}

@@ -4,7 +4,6 @@ from random import Random
 
 import pytest
 
-from stowplan_autoscaling.answers.markdown import markdown
 from stowplan_autoscaling.cosim import Run
 from stowplan_autoscaling.drills import Settings
 from stowplan_autoscaling.drills.answer import answer_of as drill_answer
@@ -12,6 +11,7 @@ from stowplan_autoscaling.experiment.wording.answer import answer_of
 from stowplan_autoscaling.resources import load_simulation
 from stowplan_autoscaling.results import NullSink
 from stowplan_autoscaling.results.findings.edits import set_argument
+from stowplan_autoscaling.text.markdown import markdown
 from stowplan_operator.planning import Inputs, Proposal, drill, plan
 from support.drill_clusters import ZONE, Cluster
 from support.edits import proposed

@@ -6,15 +6,15 @@ from copy import deepcopy
 
 import pytest
 
-from stowplan_autoscaling.changes.effects import changes_between
 from stowplan_autoscaling.cosim.assembly import Assembly
 from stowplan_autoscaling.cosim.observers.loop_reports import loop_reports
-from stowplan_autoscaling.cosim.stripping import stripped
+from stowplan_autoscaling.cosim.rehearsals.stripping import stripped
+from stowplan_autoscaling.diff.effects import changes_between
 from stowplan_autoscaling.experiment import compare, plan_of
-from stowplan_autoscaling.experiment.rebuilt_check import rebuilt_findings
-from stowplan_autoscaling.experiment.rollout_check import Releases
-from stowplan_autoscaling.experiment.runner import InProcess
-from stowplan_autoscaling.experiment.static_checks import static_findings
+from stowplan_autoscaling.experiment.checks.rebuilt import rebuilt_findings
+from stowplan_autoscaling.experiment.checks.rollout import Releases
+from stowplan_autoscaling.experiment.checks.static import static_findings
+from stowplan_autoscaling.experiment.executors.runner import InProcess
 from stowplan_autoscaling.kernel import MINUTE, SECOND
 from stowplan_autoscaling.loading.owners import put
 from stowplan_autoscaling.results import Recorder, RunHeader

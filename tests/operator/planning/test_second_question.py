@@ -12,7 +12,7 @@ from stowplan_autoscaling.fitting.directory import write_files
 from stowplan_autoscaling.inputs.errors import InputError
 from stowplan_autoscaling.loading.load import load_simulation
 from stowplan_operator.planning import Inputs, Proposal, sources
-from stowplan_operator.planning.change import ProposedChange
+from stowplan_operator.planning.proposal.change import ProposedChange
 from stowplan_operator.planning.steps import Steps
 from support.recorded_cluster import START, Life, RecordedCluster
 

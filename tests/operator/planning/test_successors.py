@@ -5,12 +5,12 @@ from collections import Counter
 import numpy as np
 import pytest
 
-from stowplan_autoscaling.cosim.rebuilt import RebuiltCluster
-from stowplan_autoscaling.cosim.stripping import stripped
-from stowplan_autoscaling.experiment.rollout_check import Releases
+from stowplan_autoscaling.cosim.rehearsals.rebuilt import RebuiltCluster
+from stowplan_autoscaling.cosim.rehearsals.stripping import stripped
+from stowplan_autoscaling.experiment.checks.rollout import Releases
+from stowplan_autoscaling.loading.dumps.rebuilding import replicas_of
 from stowplan_autoscaling.loading.load import load_simulation
 from stowplan_autoscaling.loading.owners import Owners, at
-from stowplan_autoscaling.loading.rebuilding import replicas_of
 from support.drill_clusters import Cluster
 from support.eks_dump import workload
 from support.priced_clusters import grouped

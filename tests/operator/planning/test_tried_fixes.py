@@ -4,11 +4,12 @@ import pytest
 from msgspec.structs import replace
 
 from stowplan_autoscaling.edits.remedy import Remedy, Setting
-from stowplan_autoscaling.experiment import fix_run, plan_of
+from stowplan_autoscaling.experiment import plan_of
 from stowplan_autoscaling.experiment.comparison import Finding
-from stowplan_autoscaling.experiment.executor import Silent
-from stowplan_autoscaling.experiment.fix_run import with_tried_fixes
-from stowplan_autoscaling.experiment.runner import InProcess
+from stowplan_autoscaling.experiment.executors.executor import Silent
+from stowplan_autoscaling.experiment.executors.runner import InProcess
+from stowplan_autoscaling.experiment.fixes import trials as fix_run
+from stowplan_autoscaling.experiment.fixes.trials import with_tried_fixes
 from stowplan_autoscaling.experiment.short_runs import ShortRuns
 from stowplan_autoscaling.results.findings import edits
 from stowplan_autoscaling.results.findings.codes import CODES, REASONS

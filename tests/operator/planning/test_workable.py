@@ -4,19 +4,20 @@ from dataclasses import replace
 
 import pytest
 
-from stowplan_autoscaling.changes.effects import changes_between
+from stowplan_autoscaling.diff.effects import changes_between
 from stowplan_autoscaling.edits.edit import ObjectEdit
-from stowplan_autoscaling.experiment import plan_of, rollout_check
-from stowplan_autoscaling.experiment.footprints import Footprint
-from stowplan_autoscaling.experiment.rebuilt_check import rebuilt_findings
-from stowplan_autoscaling.experiment.rollout_check import Releases, rollout_findings
-from stowplan_autoscaling.experiment.static_checks import static_findings
+from stowplan_autoscaling.experiment import plan_of
+from stowplan_autoscaling.experiment.checks import rollout as rollout_check
+from stowplan_autoscaling.experiment.checks.rebuilt import rebuilt_findings
+from stowplan_autoscaling.experiment.checks.rollout import Releases, rollout_findings
+from stowplan_autoscaling.experiment.checks.static import static_findings
+from stowplan_autoscaling.experiment.measures.footprints import Footprint
 from stowplan_autoscaling.inputs import InputError
 from stowplan_autoscaling.loading.owners import put
 from stowplan_autoscaling.spec.gaps import new_gap
 from stowplan_operator.planning import plan, prepared
 from stowplan_operator.planning.gate import statuses_of
-from stowplan_operator.planning.mistakes import refuse_mistakes
+from stowplan_operator.planning.proposal.mistakes import refuse_mistakes
 from support.pull_requests import CLASS, HPA, workload
 from support.queues import scaled_object
 
@@ -195,7 +196,7 @@ def test_the_answer_names_rollouts_that_were_not_rehearsed(change, monkeypatch):
 @pytest.mark.parametrize(("cpu", "codes"), [("5", ["rollout-not-rehearsed"]), ("500m", [])])
 def test_a_rehearsal_that_pending_pods_cut_short_withholds_the_verdict(change, monkeypatch, cpu, codes):
     """With 2,000 Pending pods on 2,500 full nodes, each rollout that it waited for took minutes."""
-    monkeypatch.setattr("stowplan_autoscaling.cosim.next_release._MOST_FAILED_ATTEMPTS", 0)
+    monkeypatch.setattr("stowplan_autoscaling.cosim.rehearsals.next_release._MOST_FAILED_ATTEMPTS", 0)
     report = plan(*change([], [workload()], [workload(cpu=cpu)]), seeds=1)
     assert [gap.code for gap in report.coverage.gaps_of("proposed") if gap.code.startswith("rollout")] == codes
 

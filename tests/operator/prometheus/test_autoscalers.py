@@ -3,9 +3,9 @@
 import numpy as np
 import pytest
 
-from stowplan_autoscaling.experiment.backtest import backtest_of
-from stowplan_autoscaling.experiment.cell import run_cell
-from stowplan_autoscaling.experiment.shortfalls import read_replicas
+from stowplan_autoscaling.experiment.confidence.backtest import backtest_of
+from stowplan_autoscaling.experiment.executors.cell import run_cell
+from stowplan_autoscaling.experiment.measures.shortfalls import read_replicas
 from stowplan_autoscaling.fitting import Settings, fit, write_directory
 from stowplan_autoscaling.loading.load import load_simulation
 from stowplan_operator.prometheus import Client, Credentials, direct_endpoint, read_history

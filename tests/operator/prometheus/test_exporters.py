@@ -4,7 +4,7 @@ import numpy as np
 import pytest
 
 from stowplan_autoscaling.fitting.history import History, Signal
-from stowplan_autoscaling.fitting.queues import RecordedQueues, UnfittedError
+from stowplan_autoscaling.fitting.queues.series import RecordedQueues, UnfittedError
 from stowplan_autoscaling.fitting.snapshot import key_of
 from stowplan_autoscaling.fitting.workloads import Workload
 from stowplan_autoscaling.inputs.scaler_metrics import scaler_metrics

@@ -4,8 +4,8 @@ import numpy as np
 import pytest
 import yaml
 
-from stowplan_autoscaling.experiment.cell import run_cell
-from stowplan_autoscaling.experiment.run_tables import read_rows
+from stowplan_autoscaling.experiment.executors.cell import run_cell
+from stowplan_autoscaling.experiment.measures.run_tables import read_rows
 from stowplan_autoscaling.fitting import Settings, fit, write_directory
 from stowplan_autoscaling.inputs.errors import InputError
 from stowplan_autoscaling.loading.load import load_simulation

@@ -5,7 +5,7 @@ from functools import partial
 import numpy as np
 import pytest
 
-from stowplan_autoscaling.fitting.lookback import lookback_of
+from stowplan_autoscaling.fitting.lookback.reducing import lookback_of
 from stowplan_autoscaling.tuning import Rules
 from stowplan_autoscaling.tuning.sizing import needed
 from stowplan_operator.prometheus.client import Client

@@ -8,10 +8,10 @@ import pytest
 import yaml
 
 from stowplan_autoscaling.fitting import History, Series, Settings, Signal, fit
-from stowplan_autoscaling.fitting.lookback import lookback_of
-from stowplan_autoscaling.fitting.missing_series import NEEDS
-from stowplan_autoscaling.fitting.other_clusters import check_one_cluster
+from stowplan_autoscaling.fitting.lookback.reducing import lookback_of
 from stowplan_autoscaling.fitting.output import Output
+from stowplan_autoscaling.fitting.quality.missing_series import NEEDS
+from stowplan_autoscaling.fitting.quality.other_clusters import check_one_cluster
 from stowplan_autoscaling.inputs.errors import InputError
 from stowplan_operator.prometheus import Client, Credentials, PrometheusError, direct_endpoint, discovery, read_history
 from stowplan_operator.prometheus.client import POINTS_PER_QUERY

@@ -8,9 +8,9 @@ import numpy as np
 import pytest
 
 from stowplan_autoscaling.fitting import History, Series, Signal
-from stowplan_autoscaling.fitting.lookback import LongHistory
+from stowplan_autoscaling.fitting.lookback.reducing import LongHistory
 from stowplan_autoscaling.inputs.errors import InputError
-from stowplan_autoscaling.inputs.sources import input_limit
+from stowplan_autoscaling.inputs.formats.sources import input_limit
 from stowplan_autoscaling.spec.recording import Gap
 from stowplan_operator.planning import Inputs
 from stowplan_operator.planning.recorder import record

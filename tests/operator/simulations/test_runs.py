@@ -13,7 +13,7 @@ import pytest
 import yaml
 
 from stowplan_autoscaling import experiment
-from stowplan_autoscaling.experiment import runner
+from stowplan_autoscaling.experiment.executors import runner
 from stowplan_autoscaling.inputs.errors import InputError
 from stowplan_autoscaling.loading.load import load_simulation
 from stowplan_autoscaling.results.backtest import Backtest, BacktestFigure

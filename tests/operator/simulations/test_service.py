@@ -5,7 +5,6 @@ from dataclasses import replace
 
 from prometheus_client import CollectorRegistry
 
-from stowplan_operator.handlers.deployments import DeploymentSettings
 from stowplan_operator.handlers.objects import Objects
 from stowplan_operator.handlers.observed import observed
 from stowplan_operator.handlers.simulations import child, service
@@ -13,6 +12,7 @@ from stowplan_operator.handlers.simulations.metrics import SimulationMetrics
 from stowplan_operator.handlers.simulations.planning import Work
 from stowplan_operator.handlers.simulations.runs import Run
 from stowplan_operator.handlers.simulations.settings import SimulationSettings, allowance_of
+from stowplan_operator.handlers.workers.deployments import DeploymentSettings
 from stowplan_operator.simulations.messages import Trial
 
 

@@ -2,7 +2,7 @@
 
 import pytest
 
-from stowplan_autoscaling.fitting.pod_groups import is_generated
+from stowplan_autoscaling.fitting.jobs.pod_groups import is_generated
 from stowplan_operator.snapshot.anonymizer import Anonymizer
 
 

@@ -8,8 +8,8 @@ import pytest
 
 from stowplan_autoscaling.inputs.decode import KINDS as DECODED
 from stowplan_autoscaling.inputs.errors import FieldError
-from stowplan_autoscaling.loading.checks.api_fields import check_fields
-from stowplan_autoscaling.loading.kinds import KINDS, Role, kind_of, withheld_changes
+from stowplan_autoscaling.loading.schema.kinds import KINDS, Role, kind_of, withheld_changes
+from stowplan_autoscaling.loading.validation.api_fields import check_fields
 from stowplan_operator.snapshot.redaction import redact
 
 SECRET = "hunter2"

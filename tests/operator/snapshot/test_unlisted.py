@@ -5,7 +5,7 @@ from io import BytesIO
 
 import pytest
 
-from stowplan_autoscaling.loading.cluster_settings import ClusterSettings
+from stowplan_autoscaling.loading.schema.cluster_settings import ClusterSettings
 from stowplan_autoscaling.spec.gaps import NODES, Notices, applies
 from stowplan_operator.snapshot.listing import Lister, SnapshotError
 from stowplan_operator.snapshot.writing import stream_snapshot

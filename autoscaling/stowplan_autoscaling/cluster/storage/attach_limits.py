@@ -9,7 +9,7 @@ from __future__ import annotations
 from collections.abc import Callable, Iterable, Mapping
 from typing import TYPE_CHECKING, Final
 
-from stowplan_autoscaling.inputs.drivers import ATTACH_LIMITS, csi_name, driver_of, is_attached, limits_of
+from stowplan_autoscaling.inputs.storage.drivers import ATTACH_LIMITS, csi_name, driver_of, is_attached, limits_of
 from stowplan_scheduler.objects import CSINode, CSINodeDriver, CSINodeSpec, Node, ObjectMeta, VolumeNodeResources
 
 from .kinds import CLASS, CSI_NODE, VOLUME

@@ -14,7 +14,7 @@ from dataclasses import dataclass, field
 from enum import Enum, auto
 from typing import TYPE_CHECKING, Final
 
-from stowplan_autoscaling.inputs.drivers import driver_of, is_attached, is_exclusive
+from stowplan_autoscaling.inputs.storage.drivers import driver_of, is_attached, is_exclusive
 from stowplan_autoscaling.kernel import MINUTE
 from stowplan_scheduler.objects import (
     ObjectMeta,

@@ -19,8 +19,8 @@ from typing import TYPE_CHECKING
 from msgspec.structs import replace
 
 from stowplan_autoscaling.cluster.errors import ConflictError
-from stowplan_autoscaling.inputs.claims import best_match, bound
-from stowplan_autoscaling.inputs.drivers import Provisioner, immediate_place
+from stowplan_autoscaling.inputs.storage.claims import best_match, bound
+from stowplan_autoscaling.inputs.storage.drivers import Provisioner, immediate_place
 from stowplan_scheduler.names import ZONE_LABEL
 from stowplan_scheduler.objects import (
     NO_PROVISIONER,

@@ -14,7 +14,7 @@ from msgspec.structs import replace
 
 from stowplan_autoscaling.cluster.controllers.stateful_set.identity import ordinal_of
 from stowplan_autoscaling.cluster.errors import ApiError
-from stowplan_autoscaling.inputs.claims import claims_of_set, ephemeral_claims
+from stowplan_autoscaling.inputs.storage.claims import claims_of_set, ephemeral_claims
 from stowplan_scheduler.objects import claim_keys, controller_of
 
 from .kinds import CLAIM

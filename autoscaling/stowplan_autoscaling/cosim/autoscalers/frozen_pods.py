@@ -13,7 +13,7 @@ from msgspec.structs import replace
 from stowplan_autoscaling.cluster.errors import ApiError
 from stowplan_autoscaling.cluster.pods import PENDING, ClusterPod
 from stowplan_autoscaling.kernel import SECOND
-from stowplan_autoscaling.loading.freezing import KEPT
+from stowplan_autoscaling.loading.preparing.freezing import KEPT
 from stowplan_scheduler.objects import ObjectMeta, PodStatus
 
 if TYPE_CHECKING:

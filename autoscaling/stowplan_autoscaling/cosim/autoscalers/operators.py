@@ -11,7 +11,7 @@ from stowplan_autoscaling.cluster.eviction import budgets_of
 from stowplan_autoscaling.cluster.pods import RUNNING
 from stowplan_autoscaling.inputs.needs import ONE_POD
 from stowplan_autoscaling.kernel import SECOND
-from stowplan_autoscaling.loading.operators import OPERATORS
+from stowplan_autoscaling.loading.dumps.operators import OPERATORS
 from stowplan_autoscaling.loading.owners import owner_of
 from stowplan_scheduler.objects import key_of
 

@@ -29,7 +29,7 @@ from stowplan_autoscaling.inputs.keys import REPLICATED
 from stowplan_autoscaling.keda import ExternalTrigger, Keda, ScaledObject, TriggerReading, check_scaled_object
 from stowplan_autoscaling.keda.objects import NAME_LABEL
 from stowplan_autoscaling.kernel import SECOND, Timer
-from stowplan_autoscaling.loading.checks.autoscalers import RESOURCES
+from stowplan_autoscaling.loading.workloads.autoscalers import RESOURCES
 from stowplan_autoscaling.results import AutoscalerSample
 from stowplan_scheduler.objects import key_of
 from stowplan_scheduler.quantity import parse_quantity

@@ -6,8 +6,8 @@ from typing import TYPE_CHECKING, Final
 
 import msgspec
 
+from stowplan_autoscaling.loading.demand.timeline import HPA
 from stowplan_autoscaling.loading.owners import at, target_of
-from stowplan_autoscaling.loading.timeline import HPA
 from stowplan_scheduler.objects import LabelSelector
 from stowplan_scheduler.selectors import EVERYTHING, LabelQuery, SelectorError
 

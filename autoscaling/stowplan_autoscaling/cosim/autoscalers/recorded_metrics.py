@@ -9,7 +9,7 @@ from stowplan_autoscaling.demand import WorkQueue
 from stowplan_autoscaling.hpa.metrics import MetricsError, PodMetric
 from stowplan_autoscaling.keda import ExternalTrigger, TriggerReading
 from stowplan_autoscaling.kernel import MINUTE
-from stowplan_autoscaling.loading.checks.autoscalers import autoscaler_of, partitions_of
+from stowplan_autoscaling.loading.workloads.autoscalers import autoscaler_of, partitions_of
 
 from .queue_gauges import QueueGauge
 

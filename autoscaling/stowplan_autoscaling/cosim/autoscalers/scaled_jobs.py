@@ -15,7 +15,7 @@ from stowplan_autoscaling.cluster.pods import RUNNING, SUCCEEDED, ClusterPod
 from stowplan_autoscaling.keda.jobs import JOB_LABEL, jobs_to_create
 from stowplan_autoscaling.keda.operator import FIRST_POLL
 from stowplan_autoscaling.kernel import SECOND
-from stowplan_autoscaling.loading.scaled_jobs import scaled_job_of
+from stowplan_autoscaling.loading.workloads.scaled_jobs import scaled_job_of
 from stowplan_scheduler.objects import OwnerReference, controller_of, key_of
 
 if TYPE_CHECKING:

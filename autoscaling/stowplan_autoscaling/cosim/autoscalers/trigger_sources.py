@@ -8,7 +8,7 @@ from stowplan_autoscaling.demand import WorkQueue
 from stowplan_autoscaling.hpa.metrics import MetricsError
 from stowplan_autoscaling.keda import ExternalTrigger, TriggerReading
 from stowplan_autoscaling.keda.queues import ignores_null, read_queue
-from stowplan_autoscaling.loading.checks.autoscalers import partitions_of
+from stowplan_autoscaling.loading.workloads.autoscalers import partitions_of
 
 from .queue_gauges import queue_state
 

@@ -16,9 +16,9 @@ from stowplan_autoscaling.ecosystem.clouds import group_of
 from stowplan_autoscaling.ecosystem.workloads import traits_of
 from stowplan_autoscaling.edits.edit import ObjectEdit, written_key
 from stowplan_autoscaling.inputs.keys import Key
-from stowplan_autoscaling.loading.checks.pool_use import pod_of
 from stowplan_autoscaling.loading.owners import at, template_in
 from stowplan_autoscaling.loading.pools.group_objects import is_fixed_group
+from stowplan_autoscaling.loading.workloads.pool_use import pod_of
 from stowplan_autoscaling.results.findings.edits import Fixes
 from stowplan_autoscaling.results.report import Finding
 from stowplan_autoscaling.supply.pools import HOSTNAME_LABEL, node_of

@@ -12,8 +12,8 @@ from typing import TYPE_CHECKING
 from msgspec.structs import replace
 
 from stowplan_autoscaling.cosim.autoscalers.node_autoscaler_settings import autoscaling_options
-from stowplan_autoscaling.loading.checks.pool_use import problem_of
-from stowplan_autoscaling.loading.devices import given_devices
+from stowplan_autoscaling.loading.preparing.devices import given_devices
+from stowplan_autoscaling.loading.workloads.pool_use import problem_of
 from stowplan_autoscaling.results.findings.causes.constraint import Cap, Constraint, Shortfall
 from stowplan_autoscaling.results.findings.causes.room import quantity
 from stowplan_autoscaling.spec.errors import some_of

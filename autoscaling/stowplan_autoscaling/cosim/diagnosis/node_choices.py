@@ -10,8 +10,8 @@ from typing import TYPE_CHECKING, Final
 
 from msgspec.structs import replace
 
-from stowplan_autoscaling.loading.checks.pool_use import problem_of
 from stowplan_autoscaling.loading.pools.failing_pools import held_pools
+from stowplan_autoscaling.loading.workloads.pool_use import problem_of
 from stowplan_autoscaling.results.findings import finding
 from stowplan_autoscaling.results.report import FindingCost
 from stowplan_autoscaling.spec.errors import some_of

@@ -15,8 +15,8 @@ from stowplan_autoscaling.cluster.objects.batch import COMPLETE, Job, finished_c
 from stowplan_autoscaling.cosim.observers.pods import PENDING, READY, STARTING, PodLife
 from stowplan_autoscaling.keda.objects import PAUSE, PAUSE_REPLICAS, PAUSE_SCALE_OUT, is_set
 from stowplan_autoscaling.kernel import nanoseconds
+from stowplan_autoscaling.loading.dumps.rebuilding import replicas_of
 from stowplan_autoscaling.loading.owners import at, target_of
-from stowplan_autoscaling.loading.rebuilding import replicas_of
 from stowplan_autoscaling.results.findings import finding, merged
 from stowplan_autoscaling.results.findings.causes.constraint import Constraint, Evidence, MemoryNeed, UnusableVolume
 from stowplan_autoscaling.results.findings.causes.traits import Trait

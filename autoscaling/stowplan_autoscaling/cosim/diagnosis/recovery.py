@@ -20,7 +20,7 @@ from stowplan_autoscaling.demand import Service
 from stowplan_autoscaling.inputs.keys import Key
 from stowplan_autoscaling.inputs.needs import ONE_POD
 from stowplan_autoscaling.kernel import SECOND
-from stowplan_autoscaling.loading.operators import OPERATORS
+from stowplan_autoscaling.loading.dumps.operators import OPERATORS
 from stowplan_autoscaling.loading.pools.members import offering_of
 from stowplan_autoscaling.loading.queue_workers import accepted_waits
 from stowplan_autoscaling.results.findings.causes.traits import Trait

@@ -12,7 +12,7 @@ from msgspec.structs import replace
 from stowplan_autoscaling.hpa.objects import DISABLED_POLICY, HorizontalPodAutoscalerBehavior, HPAScalingRules
 from stowplan_autoscaling.hpa.tolerance import tolerances_of
 from stowplan_autoscaling.kernel import SECOND
-from stowplan_autoscaling.loading.checks.autoscalers import scaled_object_of
+from stowplan_autoscaling.loading.workloads.autoscalers import scaled_object_of
 from stowplan_autoscaling.results.findings import finding, merged
 from stowplan_autoscaling.results.findings.causes.autoscalers import BEHAVIORS
 from stowplan_autoscaling.results.findings.causes.traits import Trait

@@ -17,7 +17,7 @@ from msgspec.structs import replace
 from stowplan_autoscaling.cosim.observers.node_pools import pool_name
 from stowplan_autoscaling.ecosystem.clouds import group_of, is_serverless
 from stowplan_autoscaling.inputs.keys import REPLICATED, Key
-from stowplan_autoscaling.loading.checks.pool_use import problem_of
+from stowplan_autoscaling.loading.workloads.pool_use import problem_of
 from stowplan_autoscaling.results.findings import finding
 from stowplan_autoscaling.results.findings.causes.constraint import Constraint, UnusableVolume
 from stowplan_autoscaling.results.report import FindingCost

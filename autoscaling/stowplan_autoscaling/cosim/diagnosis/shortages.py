@@ -8,7 +8,7 @@ from typing import TYPE_CHECKING
 from stowplan_autoscaling.cosim.observers.pods import PENDING, STARTING, TERMINATING, PodLife
 from stowplan_autoscaling.inputs.keys import Key
 from stowplan_autoscaling.inputs.needs import ONE_POD
-from stowplan_autoscaling.loading.freezing import KEPT
+from stowplan_autoscaling.loading.preparing.freezing import KEPT
 from stowplan_autoscaling.results.findings.causes.constraint import Cap, Evidence
 from stowplan_autoscaling.results.findings.causes.traits import Trait
 from stowplan_autoscaling.results.findings.wording import reason_clause, reason_has, shortage_has

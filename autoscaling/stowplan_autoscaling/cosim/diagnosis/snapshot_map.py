@@ -11,7 +11,7 @@ from msgspec.structs import replace
 from stowplan_autoscaling.cosim.observers.node_pools import allocatable_of, pool_name, state_of
 from stowplan_autoscaling.cosim.observers.pods import DONE, PENDING, NodeCount
 from stowplan_autoscaling.ecosystem.clouds import group_of, is_serverless
-from stowplan_autoscaling.inputs.amounts import HOURS_PER_MONTH
+from stowplan_autoscaling.inputs.formats.amounts import HOURS_PER_MONTH
 from stowplan_autoscaling.inputs.gpus import is_gpu
 from stowplan_autoscaling.loading.pools.members import offering_of
 from stowplan_autoscaling.results.node_map import MapNode, MapPod, NodeMap

@@ -5,8 +5,8 @@ from __future__ import annotations
 from collections.abc import Iterator
 from typing import TYPE_CHECKING
 
+from stowplan_autoscaling.loading.admission.vertical import verticals_of
 from stowplan_autoscaling.loading.owners import at, entries, template_of
-from stowplan_autoscaling.loading.vertical import verticals_of
 from stowplan_autoscaling.results.findings import finding
 
 if TYPE_CHECKING:

@@ -12,9 +12,9 @@ from stowplan_autoscaling.cluster.kubelet.termination import DEFAULT_GRACE
 from stowplan_autoscaling.cosim.wiring import start_delay
 from stowplan_autoscaling.inputs.keys import BATCH, Key
 from stowplan_autoscaling.kernel import SECOND
-from stowplan_autoscaling.loading.freezing import is_kept
+from stowplan_autoscaling.loading.checks.run_times import annotated_run_time
 from stowplan_autoscaling.loading.owners import owner_of
-from stowplan_autoscaling.loading.run_times import annotated_run_time
+from stowplan_autoscaling.loading.preparing.freezing import is_kept
 
 if TYPE_CHECKING:
     from stowplan_autoscaling.loading.load import LoadedSimulation

@@ -13,7 +13,7 @@ import numpy as np
 
 from stowplan_autoscaling.contention.containers import container_limit, running_containers
 from stowplan_autoscaling.contention.quota import PERIOD, Bursts, Throttling, throttling
-from stowplan_autoscaling.loading.limits import bursts_of, certain_bursts, container_cores
+from stowplan_autoscaling.loading.queries.limits import bursts_of, certain_bursts, container_cores
 from stowplan_autoscaling.results.levels import rounded
 from stowplan_autoscaling.results.report import ThrottlingReport
 

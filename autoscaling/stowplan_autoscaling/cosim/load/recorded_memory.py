@@ -12,7 +12,7 @@ from stowplan_autoscaling.demand import Service
 from stowplan_autoscaling.demand.series import Series, constant
 
 if TYPE_CHECKING:
-    from stowplan_autoscaling.loading.loads import Load
+    from stowplan_autoscaling.loading.demand.loads import Load
 
     from .workload_load import Entry
 

@@ -20,14 +20,14 @@ from stowplan_autoscaling.contention.containers import container_limit, running_
 from stowplan_autoscaling.demand import Service
 from stowplan_autoscaling.demand.worst_pod import above_limit, busiest_load
 from stowplan_autoscaling.kernel import SECOND, Timer
-from stowplan_autoscaling.loading.limits import limits_of
+from stowplan_autoscaling.loading.queries.limits import limits_of
 from stowplan_autoscaling.results.clues import MemoryKill
 
 if TYPE_CHECKING:
     from stowplan_autoscaling.cluster.pods import ClusterPod
     from stowplan_autoscaling.cosim.observers.pods import PodBook, PodLife
     from stowplan_autoscaling.cosim.world import World
-    from stowplan_autoscaling.loading.loads import Load
+    from stowplan_autoscaling.loading.demand.loads import Load
     from stowplan_autoscaling.spec.demand import Usage
 
     from .engine import LoadEngine

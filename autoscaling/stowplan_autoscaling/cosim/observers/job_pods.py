@@ -15,9 +15,9 @@ from stowplan_autoscaling.cluster.pods import SUCCEEDED, ClusterPod
 from stowplan_autoscaling.contention.memory import OOM_KILLED
 from stowplan_autoscaling.cosim.one_off_pods import has_ended, has_started, usual_retries
 from stowplan_autoscaling.kernel import SECOND
-from stowplan_autoscaling.loading.freezing import KEPT
-from stowplan_autoscaling.loading.job_groups import RUNS_ONCE, placeholder_groups
-from stowplan_autoscaling.loading.placeholders import is_pause_image
+from stowplan_autoscaling.loading.preparing.freezing import KEPT
+from stowplan_autoscaling.loading.queries.job_groups import RUNS_ONCE, placeholder_groups
+from stowplan_autoscaling.loading.queries.placeholders import is_pause_image
 from stowplan_autoscaling.results.findings import finding
 from stowplan_autoscaling.results.levels import rounded
 from stowplan_autoscaling.results.report import Finding, JobGroupReport, JobSizeReport, JobsReport, NodeWaits

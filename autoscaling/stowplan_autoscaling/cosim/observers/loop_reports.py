@@ -12,7 +12,7 @@ from stowplan_autoscaling.hpa.defaults import default_hpa
 from stowplan_autoscaling.hpa.objects import HorizontalPodAutoscaler, MetricSpec, MetricTarget
 from stowplan_autoscaling.keda import ScaledObject
 from stowplan_autoscaling.kernel import SECOND
-from stowplan_autoscaling.loading.checks.autoscalers import autoscaler_of, scaled_object_of
+from stowplan_autoscaling.loading.workloads.autoscalers import autoscaler_of, scaled_object_of
 from stowplan_autoscaling.results import LoopReport
 from stowplan_autoscaling.spec.simulation import SimulationSpec
 from stowplan_autoscaling.spec.supply import ClusterAutoscalerSpec, KarpenterSpec

@@ -13,8 +13,8 @@ import numpy as np
 
 from stowplan_autoscaling.cluster.controllers.node_lifecycle.conditions import ready_status
 from stowplan_autoscaling.kernel import SECOND
-from stowplan_autoscaling.loading.checks.known import labels_of_node
-from stowplan_autoscaling.loading.pools.node_groups import GROUP_LABEL
+from stowplan_autoscaling.loading.known import labels_of_node
+from stowplan_autoscaling.loading.node_groups import GROUP_LABEL
 from stowplan_autoscaling.results import NodeRecord, Paid, PoolSample
 from stowplan_autoscaling.supply.machines import FAILED, INITIAL, INTERRUPTED, LOST, RUNNING, Machine
 from stowplan_autoscaling.supply.pools import INSTANCE_TYPE_LABEL, ON_DEMAND, POOL_LABEL, Offer

@@ -4,8 +4,8 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING
 
-from stowplan_autoscaling.loading.checks.pool_use import problem_of
-from stowplan_autoscaling.loading.devices import given_devices
+from stowplan_autoscaling.loading.preparing.devices import given_devices
+from stowplan_autoscaling.loading.workloads.pool_use import problem_of
 
 if TYPE_CHECKING:
     from stowplan_autoscaling.cosim.world import World

@@ -9,10 +9,10 @@ from pydantic import ValidationError
 
 from stowplan_autoscaling.edits.edit import Object, ObjectEdit
 from stowplan_autoscaling.inputs.errors import FieldError, InputError
-from stowplan_autoscaling.loading.checks.node_labels import check_labels, check_taints
 from stowplan_autoscaling.loading.pools.autoscaler_flags import check_new_flags
 from stowplan_autoscaling.loading.pools.autoscaler_groups import pool_name_of
 from stowplan_autoscaling.loading.pools.group_objects import AUTOSCALER, GroupOrigin
+from stowplan_autoscaling.loading.validation.node_labels import check_labels, check_taints
 from stowplan_autoscaling.spec.errors import field_error
 from stowplan_autoscaling.spec.group_edits import GroupEdit
 

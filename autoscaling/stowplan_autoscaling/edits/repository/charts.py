@@ -16,7 +16,7 @@ from typing import Any, Final
 
 from stowplan_autoscaling.edits.edit import Object
 from stowplan_autoscaling.inputs.errors import InputError
-from stowplan_autoscaling.inputs.yaml_reader import read_yaml
+from stowplan_autoscaling.inputs.formats.yaml_reader import read_yaml
 from stowplan_autoscaling.loading.owners import at, entries, put
 
 from .kustomizations import readable_documents

@@ -13,8 +13,8 @@ from stowplan_autoscaling.edits.fields import shown_field, value_at
 from stowplan_autoscaling.edits.undo import ObjectRecord
 from stowplan_autoscaling.edits.yaml_text import YamlText
 from stowplan_autoscaling.inputs.errors import InputError
+from stowplan_autoscaling.inputs.formats.yaml_writer import dumped
 from stowplan_autoscaling.inputs.keys import Key
-from stowplan_autoscaling.inputs.yaml_writer import dumped
 from stowplan_autoscaling.spec.errors import some_of
 
 from .kustomizations import kustomization_in

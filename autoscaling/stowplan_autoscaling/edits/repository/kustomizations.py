@@ -9,9 +9,9 @@ from itertools import islice
 from pathlib import Path
 from typing import Any, Final
 
-from stowplan_autoscaling.inputs.encoding import to_utf8
 from stowplan_autoscaling.inputs.errors import InputError
-from stowplan_autoscaling.inputs.yaml_reader import read_yaml
+from stowplan_autoscaling.inputs.formats.encoding import to_utf8
+from stowplan_autoscaling.inputs.formats.yaml_reader import read_yaml
 from stowplan_autoscaling.loading.owners import at
 
 KUSTOMIZATIONS: Final = ("kustomization.yaml", "kustomization.yml", "Kustomization")

@@ -12,8 +12,8 @@ from stowplan_autoscaling.edits.adoption import MERGED_FILE
 from stowplan_autoscaling.edits.fields import FieldEdit
 from stowplan_autoscaling.edits.helm_releases import HelmReleases
 from stowplan_autoscaling.edits.undo import ObjectRecord
-from stowplan_autoscaling.inputs.encoding import wide_encoding
 from stowplan_autoscaling.inputs.errors import InputError
+from stowplan_autoscaling.inputs.formats.encoding import wide_encoding
 from stowplan_autoscaling.inputs.keys import Key
 from stowplan_autoscaling.spec.errors import some_of
 

@@ -16,8 +16,8 @@ from stowplan_autoscaling.edits.patches import patches_of
 from stowplan_autoscaling.edits.yaml_scalars import Scalar, scalars_of, with_scalars
 from stowplan_autoscaling.edits.yaml_text import NotEditableError, YamlText
 from stowplan_autoscaling.inputs.errors import InputError
+from stowplan_autoscaling.inputs.formats.yaml_writer import dumped
 from stowplan_autoscaling.inputs.keys import Key
-from stowplan_autoscaling.inputs.yaml_writer import dumped
 from stowplan_autoscaling.loading.owners import at
 
 from .kustomizations import MANIFEST_SUFFIXES, kustomization_in

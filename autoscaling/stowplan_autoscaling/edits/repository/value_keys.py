@@ -12,7 +12,7 @@ from stowplan_autoscaling.edits.edit import Object
 from stowplan_autoscaling.edits.fields import value_at, with_field
 from stowplan_autoscaling.edits.yaml_scalars import Scalar, scalars_of, with_scalars
 from stowplan_autoscaling.edits.yaml_text import YamlText
-from stowplan_autoscaling.inputs.yaml_writer import dumped
+from stowplan_autoscaling.inputs.formats.yaml_writer import dumped
 
 from .places import Field
 from .rendering import shown_path

@@ -6,7 +6,7 @@ from typing import Final
 
 from stowplan_autoscaling.edits.edit import Object
 from stowplan_autoscaling.loading.pools.group_objects import AUTOSCALER, VERSION
-from stowplan_autoscaling.terms import Term
+from stowplan_autoscaling.text.terms import Term
 
 from . import node_groups
 

@@ -10,8 +10,8 @@ from functools import cached_property
 from statistics import fmean
 from typing import TYPE_CHECKING, Final
 
-from stowplan_autoscaling.experiment.footprints import Footprint
-from stowplan_autoscaling.experiment.workload_metrics import member_names
+from stowplan_autoscaling.experiment.measures.footprints import Footprint
+from stowplan_autoscaling.experiment.measures.workload_metrics import member_names
 from stowplan_autoscaling.inputs.keys import JOBS, LONG_RUNNING, Key
 from stowplan_autoscaling.loading.changed_fields import SIMULATION
 from stowplan_autoscaling.loading.owners import template_of
@@ -24,7 +24,7 @@ from stowplan_scheduler.quantity import parse_quantity
 from .outcomes import RULES, SLOWER, Accepted
 
 if TYPE_CHECKING:
-    from stowplan_autoscaling.changes.effects import Changes
+    from stowplan_autoscaling.diff.effects import Changes
     from stowplan_autoscaling.experiment.measuring import Measures
     from stowplan_autoscaling.loading.load import LoadedSimulation
 
@@ -342,7 +342,7 @@ def _container_growth(
 def _cpu_requests(loaded: LoadedSimulation, names: Collection[str]) -> dict[str, dict[str, int]]:
     """Return the CPU requests of these workloads, by workload and container."""
     # A review that ends at the diff imports this file, and does not load the engine.
-    from stowplan_autoscaling.loading.checks.pool_use import pod_of
+    from stowplan_autoscaling.loading.workloads.pool_use import pod_of
 
     found = {}
     for workload in loaded.of(*LONG_RUNNING):
@@ -382,7 +382,7 @@ def _targets(loaded: LoadedSimulation) -> dict[str, str]:
 
 def _pinned(loaded: LoadedSimulation) -> set[str]:
     """Return the workloads whose size is chosen by hand. Consumers of a queue are left out, as its items do wait."""
-    from stowplan_autoscaling.loading.checks.autoscalers import autoscaler_of, scaled_object_of
+    from stowplan_autoscaling.loading.workloads.autoscalers import autoscaler_of, scaled_object_of
 
     found = set()
     for manifest in loaded.of("HorizontalPodAutoscaler"):

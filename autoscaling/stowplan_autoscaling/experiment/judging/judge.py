@@ -8,8 +8,8 @@ from dataclasses import dataclass, field, replace
 from statistics import fmean
 from typing import TYPE_CHECKING, Final, NamedTuple, get_args
 
+from stowplan_autoscaling.experiment.amounts import amount, money
 from stowplan_autoscaling.experiment.comparison import Difference, MetricReport, Ruling, RulingKind
-from stowplan_autoscaling.experiment.wording import amount, money
 from stowplan_autoscaling.results.levels import rounded
 from stowplan_autoscaling.results.outages import RESTART
 from stowplan_autoscaling.results.review import REBUILT

@@ -8,8 +8,8 @@ from typing import TYPE_CHECKING, Final
 
 from msgspec.structs import replace
 
+from stowplan_autoscaling.experiment.amounts import counted, money, share_of
 from stowplan_autoscaling.experiment.comparison import Ruling
-from stowplan_autoscaling.experiment.wording import counted, money, share_of
 from stowplan_autoscaling.results.review import REBUILT, RebuiltComparison
 
 if TYPE_CHECKING:

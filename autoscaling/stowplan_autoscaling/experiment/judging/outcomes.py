@@ -10,11 +10,11 @@ from enum import Enum, auto
 from typing import TYPE_CHECKING, Final, NamedTuple
 
 from stowplan_autoscaling.contention.quota import HARMFUL_DELAY, HARMFUL_SHARE
-from stowplan_autoscaling.experiment.shortfalls import GRACE
-from stowplan_autoscaling.experiment.workload_metrics import member_names
+from stowplan_autoscaling.experiment.measures.shortfalls import GRACE
+from stowplan_autoscaling.experiment.measures.workload_metrics import member_names
 from stowplan_autoscaling.inputs.keys import JOBS, REPLICATED
-from stowplan_autoscaling.loading.job_groups import has_job_pods
-from stowplan_autoscaling.loading.placeholders import placeholders_of
+from stowplan_autoscaling.loading.queries.job_groups import has_job_pods
+from stowplan_autoscaling.loading.queries.placeholders import placeholders_of
 from stowplan_autoscaling.loading.queue_workers import queue_workers
 from stowplan_autoscaling.spec.candidates import Goal
 from stowplan_autoscaling.spec.measures import LOSS_RISKS, MESSAGE_WAIT, NODE_RISK, PER_WORKLOAD, ZONE_RISK, family_of

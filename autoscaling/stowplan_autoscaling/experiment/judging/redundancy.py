@@ -12,7 +12,7 @@ from stowplan_autoscaling.spec.measures import LOSS_RISKS, NODE_RISK, ZONE_RISK,
 from .statistics import Sample, Weight, is_likely, weigh
 
 if TYPE_CHECKING:
-    from stowplan_autoscaling.experiment.cell import Cell
+    from stowplan_autoscaling.experiment.executors.cell import Cell
     from stowplan_autoscaling.experiment.measuring import Measures
 
     from .case import Case

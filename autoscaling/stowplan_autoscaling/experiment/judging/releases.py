@@ -11,21 +11,28 @@ from typing import TYPE_CHECKING, Final
 
 from msgspec.structs import replace
 
+from stowplan_autoscaling.experiment.amounts import counted, money, share_of
+from stowplan_autoscaling.experiment.checks.failures import failed_check
 from stowplan_autoscaling.experiment.comparison import Ruling
-from stowplan_autoscaling.experiment.static_wording import failed_check
-from stowplan_autoscaling.experiment.wording import counted, money, share_of
-from stowplan_autoscaling.experiment.wording.profiles import ONCE_REPLACED
-from stowplan_autoscaling.inputs.amounts import HOURS_PER_MONTH
+from stowplan_autoscaling.inputs.formats.amounts import HOURS_PER_MONTH
 from stowplan_autoscaling.results.findings.causes.constraint import Constraint
 from stowplan_autoscaling.results.levels import rounded
-from stowplan_autoscaling.results.releases import RELEASES, AfterReleases, Obstacle, Reading, ReleasedState, ReleaseRun
+from stowplan_autoscaling.results.releases import (
+    ONCE_REPLACED,
+    RELEASES,
+    AfterReleases,
+    Obstacle,
+    Reading,
+    ReleasedState,
+    ReleaseRun,
+)
 from stowplan_autoscaling.spec.errors import some_of
 
 from .outcomes import COSTS
 from .statistics import Sample, Weight, weigh
 
 if TYPE_CHECKING:
-    from stowplan_autoscaling.changes.scheduling import SchedulingChange
+    from stowplan_autoscaling.diff.scheduling import SchedulingChange
     from stowplan_autoscaling.experiment.measuring import Measures
     from stowplan_autoscaling.results.review import StaticFinding
 

@@ -7,7 +7,7 @@ from statistics import fmean
 from typing import TYPE_CHECKING, Final
 
 from stowplan_autoscaling.experiment.comparison import Doubt, WorkloadEffect, WorkloadSize
-from stowplan_autoscaling.experiment.footprints import Footprint
+from stowplan_autoscaling.experiment.measures.footprints import Footprint
 from stowplan_autoscaling.results.levels import rounded
 
 from .statistics import Sample, Weight, is_likely, weigh

@@ -5,7 +5,7 @@ from __future__ import annotations
 from itertools import pairwise
 from typing import Final, NamedTuple
 
-from stowplan_autoscaling.experiment.run_tables import Held, number, read_rows
+from stowplan_autoscaling.experiment.measures.run_tables import Held, number, read_rows
 from stowplan_autoscaling.results.records import ClusterSample, NodeRecord, Row
 from stowplan_autoscaling.results.sink import NullSink
 from stowplan_autoscaling.supply.machines import INITIAL

@@ -8,7 +8,7 @@ from typing import Final
 
 from msgspec.structs import replace
 
-from stowplan_autoscaling.experiment.run_tables import read_rows
+from stowplan_autoscaling.experiment.measures.run_tables import read_rows
 from stowplan_autoscaling.results.records import TABLES, PodRecord
 from stowplan_autoscaling.results.transition import Transition
 

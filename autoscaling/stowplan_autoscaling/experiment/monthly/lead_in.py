@@ -19,8 +19,8 @@ from stowplan_autoscaling.spec.timeline import Change, Scale
 from .bill import Bill
 
 if TYPE_CHECKING:
+    from stowplan_autoscaling.loading.demand.loads import Load
     from stowplan_autoscaling.loading.load import LoadedSimulation
-    from stowplan_autoscaling.loading.loads import Load
     from stowplan_autoscaling.supply.pools import Pool
 
 

@@ -7,8 +7,8 @@ from math import ceil, isclose
 from typing import TYPE_CHECKING, Final
 
 from stowplan_autoscaling.kernel import SECOND
-from stowplan_autoscaling.loading.node_prices import initial_rate
-from stowplan_autoscaling.loading.schedules import schedules_of
+from stowplan_autoscaling.loading.queries.node_prices import initial_rate
+from stowplan_autoscaling.loading.workloads.schedules import schedules_of
 from stowplan_autoscaling.results.levels import rounded
 from stowplan_autoscaling.results.transition import Transition
 

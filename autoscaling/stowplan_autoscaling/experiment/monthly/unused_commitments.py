@@ -9,9 +9,9 @@ from typing import TYPE_CHECKING, Final
 
 import numpy as np
 
-from stowplan_autoscaling.experiment.run_tables import read_rows
-from stowplan_autoscaling.inputs.amounts import HOURS_PER_MONTH
-from stowplan_autoscaling.loading.node_prices import priced_nodes
+from stowplan_autoscaling.experiment.measures.run_tables import read_rows
+from stowplan_autoscaling.inputs.formats.amounts import HOURS_PER_MONTH
+from stowplan_autoscaling.loading.queries.node_prices import priced_nodes
 from stowplan_autoscaling.prices.book import Offering
 from stowplan_autoscaling.results.levels import rounded
 from stowplan_autoscaling.results.records import TABLES, NodeRecord

@@ -10,10 +10,10 @@ from stowplan_autoscaling.cluster.controllers.cron_job.errors import ScheduleErr
 from stowplan_autoscaling.cluster.controllers.cron_job.schedule import CronSchedule, load_zone, parse_schedule
 from stowplan_autoscaling.kernel import SECOND
 from stowplan_autoscaling.loading.changed_fields import workload_of
-from stowplan_autoscaling.loading.schedules import schedules_of
+from stowplan_autoscaling.loading.workloads.schedules import schedules_of
 
 if TYPE_CHECKING:
-    from stowplan_autoscaling.changes.effects import Changes
+    from stowplan_autoscaling.diff.effects import Changes
     from stowplan_autoscaling.loading.load import LoadedSimulation
 
 _DAYS: Final = ("Monday", "Tuesday", "Wednesday", "Thursday", "Friday", "Saturday", "Sunday")

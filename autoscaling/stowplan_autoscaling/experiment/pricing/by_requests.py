@@ -10,19 +10,19 @@ from typing import TYPE_CHECKING, Final
 import numpy as np
 from numpy.typing import NDArray
 
-from stowplan_autoscaling.experiment.footprints import RATES, Footprint
-from stowplan_autoscaling.experiment.run_tables import Floats
-from stowplan_autoscaling.inputs.amounts import HOURS_PER_MONTH
+from stowplan_autoscaling.experiment.measures.footprints import RATES, Footprint, amounts_of
+from stowplan_autoscaling.experiment.measures.pool_use import PoolUse, is_autoscaled
+from stowplan_autoscaling.experiment.measures.run_tables import Floats
+from stowplan_autoscaling.inputs.formats.amounts import HOURS_PER_MONTH
 from stowplan_autoscaling.inputs.keys import REPLICATED, Key
 from stowplan_scheduler.resources import pod_requests
 
 from .fluidity import LEAST_NODES, may_get_own_nodes, share_held_by_requests, title_of, why_not_fluid
 from .holds import PoolHold, pool_holds
-from .placement import COMPUTE, CPU, GPUS, MEMORY, amounts_of
-from .pool_use import PoolUse, is_autoscaled
+from .placement import COMPUTE, CPU, GPUS, MEMORY
 
 if TYPE_CHECKING:
-    from stowplan_autoscaling.changes.effects import Changes
+    from stowplan_autoscaling.diff.effects import Changes
     from stowplan_autoscaling.experiment.measuring import Measures
     from stowplan_autoscaling.supply.pools import Pool
 

@@ -9,20 +9,20 @@ from typing import TYPE_CHECKING, Final
 import numpy as np
 from msgspec.structs import replace
 
-from stowplan_autoscaling.experiment.run_tables import Floats
-from stowplan_autoscaling.inputs.amounts import HOURS_PER_MONTH
-from stowplan_autoscaling.loading.fields import Use
+from stowplan_autoscaling.experiment.measures.pool_use import runs_on_every_node
+from stowplan_autoscaling.experiment.measures.run_tables import Floats
+from stowplan_autoscaling.inputs.formats.amounts import HOURS_PER_MONTH
+from stowplan_autoscaling.loading.schema.fields import Use
 from stowplan_autoscaling.results.levels import rounded
 
 from .by_requests import RequestPrice
 from .placement import Placement
-from .pool_use import runs_on_every_node
 from .recorded import RecordedCluster
 
 if TYPE_CHECKING:
-    from stowplan_autoscaling.changes.effects import Changes
-    from stowplan_autoscaling.experiment.cell import Cell
+    from stowplan_autoscaling.diff.effects import Changes
     from stowplan_autoscaling.experiment.comparison import CandidateReport, ComparisonReport
+    from stowplan_autoscaling.experiment.executors.cell import Cell
     from stowplan_autoscaling.experiment.measuring import Measures
     from stowplan_autoscaling.experiment.plan import Plan
 

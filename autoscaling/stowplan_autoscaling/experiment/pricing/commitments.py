@@ -7,7 +7,7 @@ from collections import Counter
 from collections.abc import Sequence
 from typing import TYPE_CHECKING, Final
 
-from stowplan_autoscaling.loading.node_prices import priced_nodes
+from stowplan_autoscaling.loading.queries.node_prices import priced_nodes
 from stowplan_autoscaling.prices.book import Offering, PricedNode
 
 if TYPE_CHECKING:

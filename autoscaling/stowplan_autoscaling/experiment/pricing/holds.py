@@ -11,7 +11,8 @@ from typing import TYPE_CHECKING, Final, Literal, NamedTuple
 import numpy as np
 from numpy.typing import NDArray
 
-from stowplan_autoscaling.experiment.run_tables import Floats
+from stowplan_autoscaling.experiment.measures.pool_use import is_autoscaled, runs_on_every_node
+from stowplan_autoscaling.experiment.measures.run_tables import Floats
 from stowplan_autoscaling.loading.owners import at, selects, template_of
 from stowplan_autoscaling.supply.pools import HOSTNAME_LABEL
 from stowplan_scheduler.quantity import NANOS, parse_quantity
@@ -20,10 +21,9 @@ from stowplan_scheduler.resources import pod_requests
 from .commitments import next_node_costs_the_mean
 from .kept_nodes import kept_nodes, least_nodes
 from .placement import COMPUTE, CPU, GPUS, MEMORY, PODS, Placement, required_terms, size_of
-from .pool_use import is_autoscaled, runs_on_every_node
 
 if TYPE_CHECKING:
-    from stowplan_autoscaling.experiment.footprints import Footprint
+    from stowplan_autoscaling.experiment.measures.footprints import Footprint
 
     from .recorded import RecordedCluster
 

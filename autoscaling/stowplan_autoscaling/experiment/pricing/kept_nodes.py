@@ -8,16 +8,17 @@ from typing import TYPE_CHECKING
 
 import numpy as np
 
-from stowplan_autoscaling.experiment.run_tables import Floats
-from stowplan_autoscaling.loading.needs import desired_healthy
+from stowplan_autoscaling.experiment.measures.footprints import amounts_of
+from stowplan_autoscaling.experiment.measures.pool_use import runs_on_every_node
+from stowplan_autoscaling.experiment.measures.run_tables import Floats
 from stowplan_autoscaling.loading.owners import is_selected_by
+from stowplan_autoscaling.loading.preparing.needs import desired_healthy
 from stowplan_autoscaling.spec.node_pools import NEVER
 from stowplan_autoscaling.supply.cluster_autoscaler.pods import SAFE_TO_EVICT
 from stowplan_autoscaling.supply.cluster_autoscaler.scale_down.eligibility import is_disabled
 from stowplan_autoscaling.supply.karpenter.labels import DO_NOT_DISRUPT, TRUE
 
-from .placement import COMPUTE, GPUS, Placement, amounts_of
-from .pool_use import runs_on_every_node
+from .placement import COMPUTE, GPUS, Placement
 
 if TYPE_CHECKING:
     from stowplan_autoscaling.loading.load import LoadedSimulation

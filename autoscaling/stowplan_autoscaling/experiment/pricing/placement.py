@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 from collections import Counter, defaultdict
-from collections.abc import Mapping
 from functools import cached_property
 from typing import TYPE_CHECKING, Any, Final
 
@@ -11,14 +10,15 @@ import msgspec
 import numpy as np
 
 from stowplan_autoscaling.ecosystem.clouds import is_serverless
-from stowplan_autoscaling.experiment.run_tables import Floats
-from stowplan_autoscaling.experiment.static_checks import may_run
-from stowplan_autoscaling.inputs.gpus import gpus_in, is_gpu
-from stowplan_autoscaling.loading.checks.pool_use import pod_of, problem_of
-from stowplan_autoscaling.loading.devices import given_devices
+from stowplan_autoscaling.experiment.checks.static import may_run
+from stowplan_autoscaling.experiment.measures.footprints import amounts_of
+from stowplan_autoscaling.experiment.measures.run_tables import Floats
+from stowplan_autoscaling.inputs.gpus import gpus_in
 from stowplan_autoscaling.loading.owners import Owners, at, entries, owner_of, template_of
+from stowplan_autoscaling.loading.preparing.devices import given_devices
 from stowplan_autoscaling.loading.typed import typed_object
-from stowplan_scheduler.quantity import NANOS, parse_quantity
+from stowplan_autoscaling.loading.workloads.pool_use import pod_of, problem_of
+from stowplan_scheduler.quantity import NANOS
 from stowplan_scheduler.resources import pod_requests
 
 if TYPE_CHECKING:
@@ -113,10 +113,3 @@ def size_of(pod: Pod) -> Floats:
     """Return the cores, bytes and GPUs that a pod requests."""
     requests = pod_requests(pod, use_status=False, pod_level=True)
     return np.array([requests.get("cpu", 0), requests.get("memory", 0), gpus_in(requests)], np.float64) / NANOS
-
-
-def amounts_of(resources: Mapping[str, object]) -> Floats:
-    """Return the cores, bytes, GPUs and pods among a node's resources."""
-    amounts = {name: parse_quantity(str(amount)) / NANOS for name, amount in resources.items()}
-    gpus = sum(amount for name, amount in amounts.items() if is_gpu(name))
-    return np.array([amounts.get("cpu", 0.0), amounts.get("memory", 0.0), gpus, amounts.get("pods", 0.0)])

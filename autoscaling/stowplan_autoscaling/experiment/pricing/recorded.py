@@ -9,17 +9,17 @@ from typing import NamedTuple
 
 import numpy as np
 
-from stowplan_autoscaling.experiment.footprints import RATES
+from stowplan_autoscaling.experiment.measures.footprints import RATES
+from stowplan_autoscaling.experiment.measures.pool_use import PoolUse, runs_on_every_node
+from stowplan_autoscaling.experiment.measures.run_tables import Floats, Held
 from stowplan_autoscaling.experiment.pricing.placement import Placement, size_of
-from stowplan_autoscaling.experiment.pricing.pool_use import PoolUse, runs_on_every_node
-from stowplan_autoscaling.experiment.run_tables import Floats, Held
 from stowplan_autoscaling.inputs.gpus import is_gpu
 from stowplan_autoscaling.inputs.keys import BATCH, REPLICATED
-from stowplan_autoscaling.loading.checks.pool_use import pod_of
-from stowplan_autoscaling.loading.node_prices import initial_rate
+from stowplan_autoscaling.loading.demand.recording import COST, NODES
+from stowplan_autoscaling.loading.dumps.rebuilding import replicas_of
 from stowplan_autoscaling.loading.owners import at
-from stowplan_autoscaling.loading.rebuilding import replicas_of
-from stowplan_autoscaling.loading.recording import COST, NODES
+from stowplan_autoscaling.loading.queries.node_prices import initial_rate
+from stowplan_autoscaling.loading.workloads.pool_use import pod_of
 from stowplan_autoscaling.spec.timeline import Rollout, RunPod
 
 _Part = tuple[str, str]

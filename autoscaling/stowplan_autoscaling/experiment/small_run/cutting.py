@@ -17,9 +17,9 @@ from stowplan_autoscaling.spec.supply import SupplySpec
 from stowplan_autoscaling.spec.timeline import Change, Rollout, RunPod, Scale
 
 if TYPE_CHECKING:
+    from stowplan_autoscaling.loading.demand.timeline import Timeline
     from stowplan_autoscaling.loading.load import LoadedSimulation
     from stowplan_autoscaling.loading.manifests import Manifest
-    from stowplan_autoscaling.loading.timeline import Timeline
     from stowplan_autoscaling.spec.simulation import SimulationSpec
 
 _REACTION: Final = 15 * SECOND

@@ -8,8 +8,8 @@ from typing import TYPE_CHECKING, Final, Literal, NamedTuple
 
 import numpy as np
 
+from stowplan_autoscaling.experiment.measures.run_tables import Floats
 from stowplan_autoscaling.experiment.pricing.placement import COMPUTE, CPU, MEMORY
-from stowplan_autoscaling.experiment.run_tables import Floats
 from stowplan_autoscaling.results.pod_usage import BUSY, read_pod_usage
 
 if TYPE_CHECKING:

@@ -9,12 +9,13 @@ from typing import TYPE_CHECKING, Final
 
 import numpy as np
 
+from stowplan_autoscaling.experiment.checks.static import may_run
+from stowplan_autoscaling.experiment.measures.footprints import amounts_of
+from stowplan_autoscaling.experiment.measures.pool_use import is_autoscaled, runs_on_every_node
+from stowplan_autoscaling.experiment.measures.run_tables import Floats
 from stowplan_autoscaling.experiment.pricing.kept_nodes import cluster_bounds
-from stowplan_autoscaling.experiment.pricing.placement import COMPUTE, amounts_of
-from stowplan_autoscaling.experiment.pricing.pool_use import is_autoscaled, runs_on_every_node
-from stowplan_autoscaling.experiment.run_tables import Floats
-from stowplan_autoscaling.experiment.static_checks import may_run
-from stowplan_autoscaling.loading.checks.pool_use import minds_zones, problem_of
+from stowplan_autoscaling.experiment.pricing.placement import COMPUTE
+from stowplan_autoscaling.loading.workloads.pool_use import minds_zones, problem_of
 from stowplan_scheduler.names import ZONE_LABEL
 
 if TYPE_CHECKING:

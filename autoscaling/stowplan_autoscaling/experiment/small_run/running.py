@@ -7,20 +7,20 @@ from dataclasses import replace
 from pathlib import Path
 from typing import Final, NamedTuple
 
-from stowplan_autoscaling.changes.effects import Changes
-from stowplan_autoscaling.experiment.assembling import report_of
-from stowplan_autoscaling.experiment.cell import Cell, folder_of
+from stowplan_autoscaling.diff.effects import Changes
+from stowplan_autoscaling.experiment.aggregation.assembling import report_of
 from stowplan_autoscaling.experiment.comparing import compare
 from stowplan_autoscaling.experiment.comparison import COMPARISON_FILE, SMALL_RUN_FOLDER, TABLE_FILE, ComparisonReport
-from stowplan_autoscaling.experiment.coverage import changes_of
-from stowplan_autoscaling.experiment.executor import Executor, Listener, Silent
+from stowplan_autoscaling.experiment.confidence.coverage import changes_of
+from stowplan_autoscaling.experiment.executors.cell import Cell, folder_of
+from stowplan_autoscaling.experiment.executors.executor import Executor, Listener, Silent
+from stowplan_autoscaling.experiment.executors.runner import Runner
+from stowplan_autoscaling.experiment.measures.run_tables import number, read_rows
 from stowplan_autoscaling.experiment.measuring import Measures
 from stowplan_autoscaling.experiment.plan import Plan
 from stowplan_autoscaling.experiment.pricing.by_requests import RequestPrice
 from stowplan_autoscaling.experiment.pricing.placement import Placement, size_of
 from stowplan_autoscaling.experiment.pricing.recorded import RecordedCluster
-from stowplan_autoscaling.experiment.run_tables import number, read_rows
-from stowplan_autoscaling.experiment.runner import Runner
 from stowplan_autoscaling.inputs.keys import Key
 
 from . import rules

@@ -10,15 +10,15 @@ from msgspec.structs import replace
 
 from stowplan_autoscaling.experiment.comparison import SMALL_RUN_FOLDER, ComparisonReport, Scope
 from stowplan_autoscaling.experiment.judging.outcomes import COSTS
-from stowplan_autoscaling.inputs.amounts import HOURS_PER_MONTH
+from stowplan_autoscaling.inputs.formats.amounts import HOURS_PER_MONTH
 from stowplan_autoscaling.inputs.keys import Key
 from stowplan_autoscaling.results.allocation import UNALLOCATED, Share
 from stowplan_autoscaling.results.levels import rounded
 from stowplan_autoscaling.spec.measures import PER_WORKLOAD, family_of, measure_of
 
 if TYPE_CHECKING:
-    from stowplan_autoscaling.experiment.cell import Cell
     from stowplan_autoscaling.experiment.comparison import CandidateReport
+    from stowplan_autoscaling.experiment.executors.cell import Cell
     from stowplan_autoscaling.experiment.measuring import Measures
     from stowplan_autoscaling.experiment.plan import Plan
     from stowplan_autoscaling.experiment.pricing.recorded import RecordedCluster

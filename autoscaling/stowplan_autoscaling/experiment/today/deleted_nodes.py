@@ -10,7 +10,7 @@ from msgspec.structs import replace
 
 from stowplan_autoscaling.inputs.keys import Key
 from stowplan_autoscaling.kernel import SECOND
-from stowplan_autoscaling.loading.dump_fields import Object, key_of
+from stowplan_autoscaling.loading.dumps.fields import Object, key_of
 from stowplan_autoscaling.loading.owners import dig
 from stowplan_autoscaling.results.findings import finding
 from stowplan_autoscaling.results.findings.symptom_code import SYMPTOM

@@ -7,7 +7,7 @@ from collections.abc import Callable, Iterable, Sequence
 from itertools import product
 
 from stowplan_autoscaling.inputs.keys import Key
-from stowplan_autoscaling.loading.dump_fields import (
+from stowplan_autoscaling.loading.dumps.fields import (
     Object,
     condition_of,
     controller_key,

@@ -8,7 +8,7 @@ from collections.abc import Iterable, Iterator, Mapping, Sequence
 from msgspec.structs import replace
 
 from stowplan_autoscaling.inputs.keys import Key
-from stowplan_autoscaling.loading.dump_fields import Object, controller_key, key_of, target_key
+from stowplan_autoscaling.loading.dumps.fields import Object, controller_key, key_of, target_key
 from stowplan_autoscaling.loading.owners import at, dig, entries, selects
 from stowplan_autoscaling.results.findings import finding
 from stowplan_autoscaling.results.findings.symptom_code import SYMPTOM

@@ -8,10 +8,10 @@ from typing import TYPE_CHECKING, Final
 import numpy as np
 from msgspec.structs import replace
 
+from stowplan_autoscaling.experiment.measures.pool_use import runs_on_every_node
+from stowplan_autoscaling.experiment.measures.run_tables import Floats
 from stowplan_autoscaling.experiment.pricing.placement import COMPUTE, Placement
-from stowplan_autoscaling.experiment.pricing.pool_use import runs_on_every_node
 from stowplan_autoscaling.experiment.pricing.recorded import RecordedCluster
-from stowplan_autoscaling.experiment.run_tables import Floats
 from stowplan_autoscaling.kernel import SECOND
 from stowplan_autoscaling.results.event_reasons import FAILED_SCALE_UP
 from stowplan_autoscaling.results.findings import merged

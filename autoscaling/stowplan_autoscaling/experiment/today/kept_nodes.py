@@ -10,7 +10,6 @@ from typing import TYPE_CHECKING, Final
 import numpy as np
 from msgspec.structs import replace
 
-from stowplan_autoscaling.answers.clauses import continued
 from stowplan_autoscaling.experiment.pricing.placement import Placement
 from stowplan_autoscaling.experiment.pricing.recorded import RecordedCluster
 from stowplan_autoscaling.inputs.keys import LONG_RUNNING, Key
@@ -22,6 +21,7 @@ from stowplan_autoscaling.results.findings.templates import named
 from stowplan_autoscaling.results.kept_charges import KeptCharges, KeptNode
 from stowplan_autoscaling.results.node_map import NodeMap, read_node_map
 from stowplan_autoscaling.results.report import Finding, FindingCost, FixEdit
+from stowplan_autoscaling.text.clauses import continued
 
 from .idle_autoscaler import nodes_of_today
 from .merging import restated

@@ -7,17 +7,15 @@ from collections.abc import Iterator
 from itertools import pairwise
 from typing import Final, NamedTuple
 
+from stowplan_autoscaling.experiment.measures.run_tables import Floats, Held
 from stowplan_autoscaling.experiment.pricing.placement import CPU, MEMORY, Placement
 from stowplan_autoscaling.experiment.pricing.recorded import RecordedCluster
-from stowplan_autoscaling.experiment.recorded_costs import RecordedCosts
-from stowplan_autoscaling.experiment.recorded_usage import RecordedUsage, UsageSeries
-from stowplan_autoscaling.experiment.run_tables import Floats, Held
 from stowplan_autoscaling.hpa.defaults import default_hpa
 from stowplan_autoscaling.kernel import SECOND
-from stowplan_autoscaling.loading.checks.autoscalers import autoscaler_of
 from stowplan_autoscaling.loading.load import LoadedSimulation
 from stowplan_autoscaling.loading.manifests import Manifest
 from stowplan_autoscaling.loading.owners import at, target_of
+from stowplan_autoscaling.loading.workloads.autoscalers import autoscaler_of
 from stowplan_autoscaling.results.findings import finding
 from stowplan_autoscaling.results.hpa_history import (
     REVERSAL_WITHIN,
@@ -29,6 +27,9 @@ from stowplan_autoscaling.results.hpa_history import (
 )
 from stowplan_autoscaling.results.report import Finding, FindingCost
 from stowplan_autoscaling.spec.timeline import Rollout
+
+from .recorded_costs import RecordedCosts
+from .recorded_usage import RecordedUsage, UsageSeries
 
 _TOLERANCE: Final = 1.1
 _LEAST_IDLE: Final = 4

@@ -7,7 +7,7 @@ from collections.abc import Collection, Iterator, Sequence
 from typing import Final
 
 from stowplan_autoscaling.inputs.keys import LONG_RUNNING, Key
-from stowplan_autoscaling.loading.dump_fields import (
+from stowplan_autoscaling.loading.dumps.fields import (
     Object,
     condition_of,
     key_of,

@@ -6,14 +6,14 @@ from collections.abc import Sequence
 from typing import TYPE_CHECKING
 
 from stowplan_autoscaling.cosim.diagnosis.survey import survey
-from stowplan_autoscaling.experiment.spare_replicas import spare_replica_findings
-from stowplan_autoscaling.loading.checks.known import labels_of_node
+from stowplan_autoscaling.loading.known import labels_of_node
 from stowplan_autoscaling.loading.pools.members import offering_of
 from stowplan_autoscaling.results.findings.edits import Fixes
 from stowplan_autoscaling.results.report import Finding, FindingCost
 from stowplan_autoscaling.results.survey import StartedCluster, SurveyedNode
 
 from .dump import Dump
+from .spare_replicas import spare_replica_findings
 from .unsettled import hpa_readings, lacking_pods, pending_findings, unsettled_scalers
 
 if TYPE_CHECKING:

@@ -4,11 +4,11 @@ from __future__ import annotations
 
 from collections.abc import Collection, Iterator
 
-from stowplan_autoscaling.loading.cluster_settings import ClusterSettings
-from stowplan_autoscaling.loading.dump_fields import Object, key_of
+from stowplan_autoscaling.loading.dumps.fields import Object, key_of
 from stowplan_autoscaling.loading.manifests import Manifest
 from stowplan_autoscaling.loading.owners import dig
 from stowplan_autoscaling.loading.pools.supply_faults import supply_faults
+from stowplan_autoscaling.loading.schema.cluster_settings import ClusterSettings
 from stowplan_autoscaling.results.findings import finding
 from stowplan_autoscaling.results.findings.symptom_code import SYMPTOM
 from stowplan_autoscaling.results.report import Finding, FindingCost

@@ -1,4 +1,4 @@
-"""Find what the statuses in a snapshot show as broken. `fitting/incidents.py` does the same for the history."""
+"""Find what the statuses in a snapshot show as broken. `fitting/usage/incidents.py` does the same for the history."""
 
 from __future__ import annotations
 
@@ -7,7 +7,7 @@ from collections.abc import Collection, Iterator
 from typing import Final, NamedTuple
 
 from stowplan_autoscaling.inputs.keys import Key
-from stowplan_autoscaling.loading.dump_fields import (
+from stowplan_autoscaling.loading.dumps.fields import (
     Object,
     condition_of,
     container_statuses,
@@ -15,7 +15,7 @@ from stowplan_autoscaling.loading.dump_fields import (
     key_of,
     target_key,
 )
-from stowplan_autoscaling.loading.health import LONGEST_START, container_failure
+from stowplan_autoscaling.loading.dumps.health import LONGEST_START, container_failure
 from stowplan_autoscaling.loading.owners import at, dig, entries
 from stowplan_autoscaling.results.event_reasons import FAILED_CREATE, OF_STARTING_PODS
 from stowplan_autoscaling.results.findings import finding

@@ -7,7 +7,7 @@ from typing import Final
 
 from stowplan_autoscaling.inputs.keys import LONG_RUNNING
 from stowplan_autoscaling.keda.objects import PAUSE, PAUSE_REPLICAS, PAUSE_SCALE_OUT
-from stowplan_autoscaling.loading.dump_fields import Object, condition_of, key_of, target_key
+from stowplan_autoscaling.loading.dumps.fields import Object, condition_of, key_of, target_key
 from stowplan_autoscaling.loading.owners import at, dig, entries
 from stowplan_autoscaling.results.findings import finding
 from stowplan_autoscaling.results.findings.symptom_code import SYMPTOM

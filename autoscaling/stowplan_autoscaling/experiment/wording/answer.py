@@ -10,8 +10,6 @@ from typing import Final
 
 from msgspec import structs
 
-from stowplan_autoscaling.answers.blocks import Answer, Block, FindingCard, FindingList, Listing, Paragraph
-from stowplan_autoscaling.answers.clauses import sentence
 from stowplan_autoscaling.ecosystem.real_names import RealNames
 from stowplan_autoscaling.experiment.comparison import CandidateReport, ComparisonReport, Finding
 from stowplan_autoscaling.inputs.keys import Key
@@ -20,6 +18,8 @@ from stowplan_autoscaling.results.findings.causes.traits import Trait
 from stowplan_autoscaling.results.findings.symptom_code import SYMPTOM
 from stowplan_autoscaling.results.findings.templates import named
 from stowplan_autoscaling.results.findings.wording import as_predicted, has_trait, kept_because
+from stowplan_autoscaling.text.blocks import Answer, Block, FindingCard, FindingList, Listing, Paragraph
+from stowplan_autoscaling.text.clauses import sentence
 
 from . import cost_tables, parts
 from .changes import change_blocks

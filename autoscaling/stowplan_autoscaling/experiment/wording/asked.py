@@ -5,11 +5,11 @@ from __future__ import annotations
 from collections.abc import Iterator, Sequence
 from typing import Final
 
-from stowplan_autoscaling.answers.blocks import Block, Cell, Column, Paragraph, Table
+from stowplan_autoscaling.experiment.amounts import counted, money
 from stowplan_autoscaling.experiment.comparison import ComparisonReport
 from stowplan_autoscaling.results.node_map import MapNode, MapPod
+from stowplan_autoscaling.text.blocks import Block, Cell, Column, Paragraph, Table
 
-from . import counted, money
 from .nodes import stay_sentence
 
 _MIB: Final = 2**20

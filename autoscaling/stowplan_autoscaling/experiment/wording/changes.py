@@ -10,13 +10,13 @@ from typing import Final
 
 from msgspec.structs import replace
 
-from stowplan_autoscaling.answers.blocks import Cell, Column, Table
+from stowplan_autoscaling.experiment.amounts import counted
 from stowplan_autoscaling.experiment.comparison import ComparisonReport
 from stowplan_autoscaling.results.review import FieldChange, ObjectChange
 from stowplan_autoscaling.spec.errors import some_of
+from stowplan_autoscaling.text.blocks import Cell, Column, Table
 from stowplan_scheduler.quantity import QuantityError, parse_quantity
 
-from . import counted
 from .field_phrases import field_text, phrases_of, short_name
 
 _FIELDS: Final = 3

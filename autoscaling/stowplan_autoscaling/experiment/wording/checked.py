@@ -7,11 +7,13 @@ from typing import Final
 
 from msgspec.structs import replace
 
-from stowplan_autoscaling.answers.blocks import Listing
-from stowplan_autoscaling.answers.clauses import sentence
+from stowplan_autoscaling.experiment.amounts import counted
 from stowplan_autoscaling.experiment.comparison import ComparisonReport
+from stowplan_autoscaling.text.blocks import Listing
+from stowplan_autoscaling.text.clauses import sentence
+from stowplan_autoscaling.text.durations import seconds
 
-from . import counted, parts, seconds
+from . import parts
 from .effect import no_effect_clause, rebuilt_sentences, rollout_lines, saving_source, untested_setting
 from .profiles import has_own_nodes, profile_lines
 from .side_effects import side_effects

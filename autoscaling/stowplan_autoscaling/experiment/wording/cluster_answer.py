@@ -7,7 +7,7 @@ from collections.abc import Iterator, Sequence
 from dataclasses import replace
 from typing import Final
 
-from stowplan_autoscaling.answers.blocks import Answer, Block, Cell, FindingCard, FindingList, Listing, Paragraph
+from stowplan_autoscaling.experiment.amounts import counted, money
 from stowplan_autoscaling.experiment.comparison import ComparisonReport, Finding
 from stowplan_autoscaling.experiment.idle_requests import IDLE_REQUESTS
 from stowplan_autoscaling.experiment.today.merging import is_urgent, one_for_each_object
@@ -15,8 +15,10 @@ from stowplan_autoscaling.results.findings import is_broken
 from stowplan_autoscaling.results.findings.templates import capitalized
 from stowplan_autoscaling.results.findings.wording import brief_of
 from stowplan_autoscaling.results.survey import surveyed_pools
+from stowplan_autoscaling.text.blocks import Answer, Block, Cell, FindingCard, FindingList, Listing, Paragraph
+from stowplan_autoscaling.text.durations import seconds
 
-from . import cost_tables, counted, money, parts, seconds
+from . import cost_tables, parts
 from .asked import asked_blocks, asked_sentences
 from .cluster_headline import broken_headline
 from .explanations import cluster_explanations

@@ -5,13 +5,12 @@ from __future__ import annotations
 from collections.abc import Sequence
 from typing import Final
 
+from stowplan_autoscaling.experiment.amounts import counted
 from stowplan_autoscaling.experiment.comparison import Finding
 from stowplan_autoscaling.inputs.keys import Key
 from stowplan_autoscaling.results.findings.causes.traits import Trait
 from stowplan_autoscaling.results.findings.templates import named
 from stowplan_autoscaling.results.findings.wording import all_codes, filled, has_trait, reason_clauses
-
-from . import counted
 
 _TWO_LINES: Final = 145
 """So many characters fit on two lines of a terminal, wherever they wrap."""

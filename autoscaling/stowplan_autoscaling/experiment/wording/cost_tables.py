@@ -7,12 +7,12 @@ from typing import Final, NamedTuple
 
 from msgspec.structs import replace
 
-from stowplan_autoscaling.answers.blocks import Cell, Column, Table
 from stowplan_autoscaling.experiment.comparison import CandidateReport, ComparisonReport
-from stowplan_autoscaling.experiment.workload_metrics import member_names
+from stowplan_autoscaling.experiment.measures.workload_metrics import member_names
 from stowplan_autoscaling.inputs.keys import Key
-from stowplan_autoscaling.one_line import shortened
 from stowplan_autoscaling.results.allocation import UNALLOCATED, Share, split_bill, sum_of
+from stowplan_autoscaling.text.blocks import Cell, Column, Table
+from stowplan_autoscaling.text.one_line import shortened
 
 _GIB: Final = 2**30
 _SHARES: Final = 10

@@ -6,7 +6,7 @@ from collections import defaultdict
 from collections.abc import Mapping, Sequence
 from typing import Final
 
-from stowplan_autoscaling.answers.blocks import Block, Cell, Column, Paragraph, Table, Tone
+from stowplan_autoscaling.experiment.amounts import amount, change, counted, step
 from stowplan_autoscaling.experiment.comparison import (
     Band,
     CandidateReport,
@@ -18,9 +18,9 @@ from stowplan_autoscaling.experiment.comparison import (
 )
 from stowplan_autoscaling.spec.errors import some_of
 from stowplan_autoscaling.spec.measures import SHARE, family_of
+from stowplan_autoscaling.text.blocks import Block, Cell, Column, Paragraph, Table, Tone
 from stowplan_scheduler.quantity import NANOS, parse_quantity
 
-from . import amount, change, counted, step
 from .parts import listed_metrics
 
 _MOST_GOALS: Final = 24

@@ -5,8 +5,8 @@ from __future__ import annotations
 from collections.abc import Collection
 from typing import Final
 
-from stowplan_autoscaling.answers.blocks import Listing, Paragraph
 from stowplan_autoscaling.experiment.comparison import CandidateReport, ComparisonReport, Finding
+from stowplan_autoscaling.text.blocks import Listing, Paragraph
 
 _LIMITS: Final = frozenset({"min", "max", "at-max"})
 _NOTABLE: Final = 1.1

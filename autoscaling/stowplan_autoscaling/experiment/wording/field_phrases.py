@@ -8,7 +8,7 @@ from collections.abc import Sequence
 from typing import Final
 
 from stowplan_autoscaling.inputs.leaves import HIDDEN
-from stowplan_autoscaling.loading.routing import PROFILE_LABEL
+from stowplan_autoscaling.loading.schedulers.routing import PROFILE_LABEL
 from stowplan_autoscaling.results.review import FieldChange, ObjectChange
 
 _REQUIREMENT: Final = re.compile(r"\brequirements\[[^]]+\]\.(key|operator|values)$")

@@ -5,14 +5,13 @@ from __future__ import annotations
 import shlex
 from collections.abc import Iterator, Mapping, Sequence
 
-from stowplan_autoscaling.answers.blocks import FindingCard, LabelledLine
-from stowplan_autoscaling.answers.clauses import sentence
 from stowplan_autoscaling.experiment import comparison
 from stowplan_autoscaling.results.findings.templates import capitalized, number_range
 from stowplan_autoscaling.results.findings.wording import action_of, advice_for_need, is_kept_anyway
 from stowplan_autoscaling.results.report import ClusterQuote, Finding, FixEdit
-
-from . import seconds
+from stowplan_autoscaling.text.blocks import FindingCard, LabelledLine
+from stowplan_autoscaling.text.clauses import sentence
+from stowplan_autoscaling.text.durations import seconds
 
 Patches = Mapping[tuple[FixEdit, ...], str]
 """The path of a patch, by the edits that it makes."""

@@ -4,12 +4,12 @@ from __future__ import annotations
 
 from collections.abc import Mapping, Sequence
 
-from stowplan_autoscaling.answers.blocks import Block, FindingCard, FindingList, Paragraph
 from stowplan_autoscaling.experiment.comparison import CandidateReport, ComparisonReport, Finding
 from stowplan_autoscaling.loading.changed_fields import LOAD
 from stowplan_autoscaling.results.findings import identity, rank
 from stowplan_autoscaling.results.findings.causes.traits import Trait
 from stowplan_autoscaling.results.findings.wording import has_trait
+from stowplan_autoscaling.text.blocks import Block, FindingCard, FindingList, Paragraph
 
 from . import parts
 from .harm_cards import of_candidates

@@ -7,11 +7,9 @@ from collections.abc import Callable, Mapping, Sequence
 from dataclasses import replace
 from functools import partial
 
-from stowplan_autoscaling.answers.blocks import FindingCard, LabelledLine
-from stowplan_autoscaling.answers.clauses import capitalized, sentence
 from stowplan_autoscaling.experiment.comparison import ComparisonReport, Finding, Ruling
 from stowplan_autoscaling.inputs.keys import Key
-from stowplan_autoscaling.loading.placeholders import PLACEHOLDER
+from stowplan_autoscaling.loading.queries.placeholders import PLACEHOLDER
 from stowplan_autoscaling.results.coverage import GapReport
 from stowplan_autoscaling.results.findings.templates import named
 from stowplan_autoscaling.results.findings.wording import as_predicted
@@ -19,6 +17,8 @@ from stowplan_autoscaling.results.report import Finding as RunFinding
 from stowplan_autoscaling.results.review import StaticFinding
 from stowplan_autoscaling.spec.errors import some_of
 from stowplan_autoscaling.spec.measures import family_of, measure_of
+from stowplan_autoscaling.text.blocks import FindingCard, LabelledLine
+from stowplan_autoscaling.text.clauses import capitalized, sentence
 
 from .finding_cards import finding_card
 from .predictions import SHORTAGES, failed_checks, measured_harms, prediction

@@ -5,11 +5,11 @@ from __future__ import annotations
 from collections.abc import Sequence
 from typing import Final
 
-from stowplan_autoscaling.answers.blocks import Cell, Column, Table
+from stowplan_autoscaling.experiment.amounts import counted
 from stowplan_autoscaling.experiment.comparison import CandidateReport
 from stowplan_autoscaling.spec.measures import NOTABLE_WAIT
-
-from . import counted, seconds
+from stowplan_autoscaling.text.blocks import Cell, Column, Table
+from stowplan_autoscaling.text.durations import seconds
 
 _EVENTS: Final = ("podsWaited", "podsKilled", "podsRetried")
 

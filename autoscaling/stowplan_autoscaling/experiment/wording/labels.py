@@ -9,10 +9,10 @@ from typing import Any, Final
 
 from msgspec import Struct, structs
 
-from stowplan_autoscaling.answers.blocks import Answer, Block, FindingCard, FindingList, Listing, Paragraph
-from stowplan_autoscaling.answers.clauses import capitalized
 from stowplan_autoscaling.experiment.comparison import CandidateReport, ComparisonReport
 from stowplan_autoscaling.spec.option_terms import WRITTEN_NAME
+from stowplan_autoscaling.text.blocks import Answer, Block, FindingCard, FindingList, Listing, Paragraph
+from stowplan_autoscaling.text.clauses import capitalized
 
 _NAMING_CANDIDATES: Final = frozenset({"candidate", "candidates", "recommended"})
 """The fields in which the records of a comparison name a candidate."""

@@ -4,13 +4,12 @@ from __future__ import annotations
 
 from msgspec.structs import replace
 
+from stowplan_autoscaling.experiment.amounts import money
 from stowplan_autoscaling.experiment.comparison import CandidateReport, ComparisonReport, Finding
 from stowplan_autoscaling.experiment.idle_requests import IDLE_REQUESTS, idle_findings
 from stowplan_autoscaling.results.allocation import UNALLOCATED
 from stowplan_autoscaling.results.findings import chains
 from stowplan_autoscaling.spec.errors import some_of
-
-from . import money
 
 
 def narrowed(report: ComparisonReport) -> ComparisonReport:

@@ -6,12 +6,12 @@ import shlex
 from dataclasses import replace
 from typing import Final, NamedTuple
 
-from stowplan_autoscaling.answers.blocks import Paragraph
-from stowplan_autoscaling.answers.clauses import sentence
 from stowplan_autoscaling.experiment.comparison import ComparisonReport
 from stowplan_autoscaling.inputs.keys import Key
 from stowplan_autoscaling.results.coverage import GapReport
 from stowplan_autoscaling.spec.errors import some_of
+from stowplan_autoscaling.text.blocks import Paragraph
+from stowplan_autoscaling.text.clauses import sentence
 
 from . import parts
 from .effect import moves_to_spot, untested_setting

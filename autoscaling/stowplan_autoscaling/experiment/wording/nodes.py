@@ -6,13 +6,13 @@ from collections import defaultdict
 from collections.abc import Collection, Iterator, Sequence
 from typing import Final, NamedTuple
 
-from stowplan_autoscaling.answers.blocks import Cell, Column, Table, bar
+from stowplan_autoscaling.experiment.amounts import counted
 from stowplan_autoscaling.experiment.comparison import ComparisonReport
 from stowplan_autoscaling.results.findings.wording import kept_because
 from stowplan_autoscaling.results.survey import NodeBlocker, NodeState, PoolSize, SurveyedNode, surveyed_pools
 from stowplan_autoscaling.spec.errors import some_of
+from stowplan_autoscaling.text.blocks import Cell, Column, Table, bar
 
-from . import counted
 from .labels import group_names_in
 
 _NEEDED_FOR: Final = {

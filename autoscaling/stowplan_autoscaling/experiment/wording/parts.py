@@ -10,8 +10,7 @@ from math import ceil, floor, log10
 from statistics import median
 from typing import Final
 
-from stowplan_autoscaling.answers.blocks import Cell, Column, Paragraph, Table, Tone
-from stowplan_autoscaling.answers.clauses import sentence
+from stowplan_autoscaling.experiment.amounts import amount, change, counted, money, percent, share_of
 from stowplan_autoscaling.experiment.comparison import (
     CandidateReport,
     ComparisonReport,
@@ -26,8 +25,10 @@ from stowplan_autoscaling.results.coverage import ChangeCoverage, Coverage
 from stowplan_autoscaling.results.notes import Note, note
 from stowplan_autoscaling.spec.errors import some_of
 from stowplan_autoscaling.spec.measures import family_of, split_metric
+from stowplan_autoscaling.text.blocks import Cell, Column, Paragraph, Table, Tone
+from stowplan_autoscaling.text.clauses import sentence
+from stowplan_autoscaling.text.durations import seconds
 
-from . import amount, change, counted, money, percent, seconds, share_of
 from .profiles import with_credited_cost
 
 MONTHLY: Final = "costPerMonth"

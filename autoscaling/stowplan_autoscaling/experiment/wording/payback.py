@@ -6,13 +6,14 @@ from collections.abc import Sequence
 from math import isclose
 from typing import Final, NamedTuple
 
-from stowplan_autoscaling.answers.blocks import Block, Cell, Listing, Paragraph
+from stowplan_autoscaling.experiment.amounts import counted, money, share_of
 from stowplan_autoscaling.experiment.comparison import CandidateReport, ComparisonReport, Difference
 from stowplan_autoscaling.experiment.judging.case import LEAST_SAVING
-from stowplan_autoscaling.inputs.amounts import HOURS_PER_MONTH
+from stowplan_autoscaling.inputs.formats.amounts import HOURS_PER_MONTH
 from stowplan_autoscaling.results.undo import UndoReport
+from stowplan_autoscaling.text.blocks import Block, Cell, Listing, Paragraph
 
-from . import counted, money, parts, share_of
+from . import parts
 from .profiles import why_unknown
 from .verdict import Verdict
 

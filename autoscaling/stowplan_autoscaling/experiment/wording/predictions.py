@@ -6,14 +6,14 @@ from collections.abc import Sequence
 from typing import Final
 
 from stowplan_autoscaling.ecosystem.workloads import simulated_kind
+from stowplan_autoscaling.experiment.amounts import amount, counted
 from stowplan_autoscaling.experiment.comparison import ComparisonReport, Ruling
 from stowplan_autoscaling.experiment.judging.outcomes import COSTS, FOOTPRINT, NOT_RUNNING
 from stowplan_autoscaling.inputs.keys import LONG_RUNNING, Key
 from stowplan_autoscaling.results.findings.templates import named
 from stowplan_autoscaling.results.review import REBUILT, Check, StaticFinding
 from stowplan_autoscaling.spec.measures import family_of
-
-from . import amount, counted, seconds
+from stowplan_autoscaling.text.durations import seconds
 
 SHORTAGES: Final = ("capacityWait", NOT_RUNNING)
 """The metrics of missing pods."""

@@ -6,13 +6,11 @@ from typing import Final
 
 from msgspec.structs import replace
 
+from stowplan_autoscaling.experiment.amounts import counted, money, share_of
 from stowplan_autoscaling.experiment.comparison import CandidateReport, ComparisonReport, Difference
-from stowplan_autoscaling.results.releases import AfterReleases, ReleasedState
-from stowplan_autoscaling.terms import Term
+from stowplan_autoscaling.results.releases import ONCE_REPLACED, AfterReleases, ReleasedState
+from stowplan_autoscaling.text.terms import Term
 
-from . import counted, money, share_of
-
-ONCE_REPLACED: Final = "once rollouts have replaced the pods"
 _MONTHLY: Final = "costPerMonth"
 
 

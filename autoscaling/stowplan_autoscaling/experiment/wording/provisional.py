@@ -5,9 +5,8 @@ from __future__ import annotations
 from collections.abc import Iterator, Mapping
 from typing import TYPE_CHECKING, Final
 
-from stowplan_autoscaling.experiment.cell import Cell
-
-from . import counted, percent
+from stowplan_autoscaling.experiment.amounts import counted, percent
+from stowplan_autoscaling.experiment.executors.cell import Cell
 
 if TYPE_CHECKING:
     from stowplan_autoscaling.experiment.measuring import Measures

@@ -5,12 +5,11 @@ from __future__ import annotations
 from collections.abc import Iterable, Sequence
 from typing import Final
 
-from stowplan_autoscaling.answers.blocks import Cell, Column, Table
 from stowplan_autoscaling.experiment.comparison import CandidateReport, ComparisonReport
 from stowplan_autoscaling.inputs.keys import Key
 from stowplan_autoscaling.spec.measures import BACKLOG, MESSAGE_WAIT
-
-from . import seconds
+from stowplan_autoscaling.text.blocks import Cell, Column, Table
+from stowplan_autoscaling.text.durations import seconds
 
 QUEUE_COLUMNS: Final = (Column("p95 wait", "figure"), Column("Backlog", "figure"))
 

@@ -5,12 +5,12 @@ from __future__ import annotations
 from math import ceil
 from typing import Final, NamedTuple
 
-from stowplan_autoscaling.answers.clauses import sentence
+from stowplan_autoscaling.experiment.amounts import counted, money
 from stowplan_autoscaling.experiment.comparison import Ruling
 from stowplan_autoscaling.results.releases import RELEASES
 from stowplan_autoscaling.spec.measures import LOSS_RISKS, family_of
+from stowplan_autoscaling.text.clauses import sentence
 
-from . import counted, money
 from .predictions import in_words, prediction, rulings_to_list
 from .subject import Subject
 

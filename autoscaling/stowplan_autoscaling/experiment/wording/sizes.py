@@ -7,16 +7,17 @@ from dataclasses import replace
 from math import isclose
 from typing import Final
 
-from stowplan_autoscaling.answers.blocks import Block, Cell, Column, Paragraph, Table
-from stowplan_autoscaling.answers.clauses import capitalized
+from stowplan_autoscaling.experiment.amounts import percent, share_of
 from stowplan_autoscaling.experiment.comparison import CandidateReport, ComparisonReport, WorkloadEffect, WorkloadSize
-from stowplan_autoscaling.experiment.workload_metrics import member_names
-from stowplan_autoscaling.inputs.amounts import HOURS_PER_MONTH
+from stowplan_autoscaling.experiment.measures.workload_metrics import member_names
+from stowplan_autoscaling.inputs.formats.amounts import HOURS_PER_MONTH
 from stowplan_autoscaling.inputs.keys import Key
 from stowplan_autoscaling.results.releases import AfterReleases
 from stowplan_autoscaling.spec.errors import some_of
+from stowplan_autoscaling.text.blocks import Block, Cell, Column, Paragraph, Table
+from stowplan_autoscaling.text.clauses import capitalized
 
-from . import parts, percent, share_of
+from . import parts
 from .effect import mean_nodes
 from .predictions import in_words
 from .profiles import deciding_releases, has_own_nodes

@@ -2,10 +2,10 @@
 
 from __future__ import annotations
 
-from stowplan_autoscaling.answers.clauses import sentence
 from stowplan_autoscaling.experiment.comparison import CandidateReport, ComparisonReport, Difference
 from stowplan_autoscaling.inputs.keys import Key
 from stowplan_autoscaling.spec.errors import some_of
+from stowplan_autoscaling.text.clauses import sentence
 
 
 def is_priced_rise(candidate: CandidateReport, cost: Difference) -> bool:

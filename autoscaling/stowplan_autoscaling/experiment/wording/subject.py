@@ -7,6 +7,7 @@ from functools import cached_property
 from typing import Final
 
 from stowplan_autoscaling.ecosystem.workloads import simulated_kind
+from stowplan_autoscaling.experiment.amounts import amount, counted
 from stowplan_autoscaling.experiment.comparison import CandidateReport, ComparisonReport, Difference, Finding, Ruling
 from stowplan_autoscaling.experiment.edit_effect import EditEffect, RunState, effect_on
 from stowplan_autoscaling.inputs.keys import LONG_RUNNING, Key
@@ -14,7 +15,6 @@ from stowplan_autoscaling.results.findings import chains, is_broken
 from stowplan_autoscaling.results.findings.symptom_code import SYMPTOM
 from stowplan_autoscaling.spec.measures import NOTABLE_WAIT
 
-from . import amount, counted
 from .profiles import has_own_nodes
 
 _POD_AUTOSCALERS: Final = ("HorizontalPodAutoscaler", "ScaledObject")

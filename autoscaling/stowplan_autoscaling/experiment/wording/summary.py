@@ -6,7 +6,7 @@ from collections.abc import Mapping, Sequence
 from math import ceil
 from typing import Final
 
-from stowplan_autoscaling.answers.clauses import sentence
+from stowplan_autoscaling.experiment.amounts import against, amount, counted, money, share_of
 from stowplan_autoscaling.experiment.comparison import Difference, GoalReport, MetricReport, Rank, VerdictReport
 from stowplan_autoscaling.experiment.judging.case import LEAST_SAVING
 from stowplan_autoscaling.experiment.judging.judge import Decision
@@ -24,9 +24,8 @@ from stowplan_autoscaling.experiment.judging.ranking import (
 from stowplan_autoscaling.results.coverage import Coverage
 from stowplan_autoscaling.spec.errors import some_of
 from stowplan_autoscaling.spec.measures import family_of
-from stowplan_autoscaling.terms import Term
-
-from . import against, amount, counted, money, share_of
+from stowplan_autoscaling.text.clauses import sentence
+from stowplan_autoscaling.text.terms import Term
 
 _BILLS: Final = ("cost", "costPerMonth")
 _PRICED: Final = (*_BILLS, "spotShare", "costPerThousand")

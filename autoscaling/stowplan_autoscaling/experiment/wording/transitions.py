@@ -5,12 +5,14 @@ from __future__ import annotations
 from math import isclose
 from typing import Final
 
-from stowplan_autoscaling.answers.blocks import Paragraph
+from stowplan_autoscaling.experiment.amounts import counted, money
 from stowplan_autoscaling.experiment.comparison import CandidateReport, ComparisonReport
-from stowplan_autoscaling.inputs.amounts import HOURS_PER_MONTH
+from stowplan_autoscaling.inputs.formats.amounts import HOURS_PER_MONTH
 from stowplan_autoscaling.spec.errors import some_of
+from stowplan_autoscaling.text.blocks import Paragraph
+from stowplan_autoscaling.text.durations import seconds
 
-from . import counted, money, parts, seconds
+from . import parts
 
 _DAY: Final = 24 * 3600
 _SAME: Final = 0.01

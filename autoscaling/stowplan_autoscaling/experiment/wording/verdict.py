@@ -6,22 +6,24 @@ from collections.abc import Sequence
 from enum import Enum
 from typing import Final, NamedTuple
 
-from stowplan_autoscaling.answers.blocks import Cell, Paragraph
-from stowplan_autoscaling.answers.clauses import sentence
+from stowplan_autoscaling.experiment.amounts import counted, money, share_of
 from stowplan_autoscaling.experiment.comparison import CandidateReport, ComparisonReport, Difference
 from stowplan_autoscaling.experiment.judging.case import LEAST_SAVING
 from stowplan_autoscaling.experiment.judging.later_cost import later_cost
 from stowplan_autoscaling.experiment.judging.outcomes import HARMS
 from stowplan_autoscaling.results.findings.templates import named
+from stowplan_autoscaling.results.releases import ONCE_REPLACED
 from stowplan_autoscaling.results.review import RebuiltComparison
 from stowplan_autoscaling.spec.errors import some_of
 from stowplan_autoscaling.spec.gap_codes import GAP_CODES
 from stowplan_autoscaling.spec.measures import family_of
+from stowplan_autoscaling.text.blocks import Cell, Paragraph
+from stowplan_autoscaling.text.clauses import sentence
 
-from . import counted, money, parts, share_of
+from . import parts
 from .effect import no_effect_clause, untested_setting
 from .predictions import check_prediction, failed_checks, measured_harms, prediction
-from .profiles import ONCE_REPLACED, deciding_releases, no_saving_sentences
+from .profiles import deciding_releases, no_saving_sentences
 from .side_effects import side_effects
 from .sizes import requests_sentence
 from .small_changes import is_priced_rise

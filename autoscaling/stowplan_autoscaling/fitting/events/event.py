@@ -10,10 +10,10 @@ from typing import Any, Final
 from stowplan_autoscaling.fitting.output import timestamp
 from stowplan_autoscaling.fitting.snapshot import Object, seconds_of
 from stowplan_autoscaling.inputs.keys import Key
-from stowplan_autoscaling.loading.kinds import is_event
 from stowplan_autoscaling.loading.owners import at
-from stowplan_autoscaling.one_line import one_line
+from stowplan_autoscaling.loading.schema.kinds import is_event
 from stowplan_autoscaling.results.event_reasons import NORMAL_BUT_TELLING, OF_RUNTIME
+from stowplan_autoscaling.text.one_line import one_line
 
 STATUS_SOURCE: Final = "stowplan.io/status"
 """A snapshot stores the message of a status as an Event from this source, so that no run can see it."""

@@ -9,9 +9,9 @@ from typing import Final
 
 from stowplan_autoscaling.fitting.snapshot import Object, controller_key, created_at
 from stowplan_autoscaling.inputs.keys import Key
-from stowplan_autoscaling.loading.dump_fields import container_statuses
-from stowplan_autoscaling.loading.kinds import is_event
+from stowplan_autoscaling.loading.dumps.fields import container_statuses
 from stowplan_autoscaling.loading.owners import at, dig
+from stowplan_autoscaling.loading.schema.kinds import is_event
 from stowplan_autoscaling.placement.order import MIRROR_ANNOTATION
 from stowplan_autoscaling.results import event_reasons as reasons
 from stowplan_autoscaling.results.event_reasons import Weight

@@ -7,12 +7,12 @@ from collections.abc import Iterator, Sequence
 from typing import Final
 
 from stowplan_autoscaling.fitting.history import History
-from stowplan_autoscaling.fitting.incidents import NO_HISTORY
 from stowplan_autoscaling.fitting.snapshot import Object, Owners, controller_key, target_key
+from stowplan_autoscaling.fitting.usage.incidents import NO_HISTORY
 from stowplan_autoscaling.inputs.keys import Key
-from stowplan_autoscaling.loading.dump_time import snapshot_seconds
-from stowplan_autoscaling.loading.kinds import is_event
+from stowplan_autoscaling.loading.dumps.taken_at import snapshot_seconds
 from stowplan_autoscaling.loading.owners import at, dig, entries
+from stowplan_autoscaling.loading.schema.kinds import is_event
 from stowplan_autoscaling.results.event_reasons import OF_EVICTIONS, OF_SCALE_DOWN
 from stowplan_autoscaling.results.quotes import CLUSTER_AUTOSCALER, ClusterMessage, Topic
 from stowplan_autoscaling.results.report import ClusterQuote

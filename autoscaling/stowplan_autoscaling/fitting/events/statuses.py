@@ -8,8 +8,8 @@ from typing import Final
 from stowplan_autoscaling.fitting.snapshot import Object, seconds_of
 from stowplan_autoscaling.inputs.config_maps import AUTOSCALER_STATUS
 from stowplan_autoscaling.inputs.errors import InputError
-from stowplan_autoscaling.inputs.yaml_reader import read_yaml
-from stowplan_autoscaling.loading.dump_fields import container_statuses, restarting_containers
+from stowplan_autoscaling.inputs.formats.yaml_reader import read_yaml
+from stowplan_autoscaling.loading.dumps.fields import container_statuses, restarting_containers
 from stowplan_autoscaling.loading.owners import at, dig, entries
 from stowplan_autoscaling.results.event_reasons import OF_RUNTIME, SCALE_UP_FAILED
 

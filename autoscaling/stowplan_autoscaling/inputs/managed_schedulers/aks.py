@@ -9,8 +9,8 @@ from typing import Any, Final
 import msgspec
 
 from stowplan_autoscaling.inputs.errors import FieldError, InputError
-from stowplan_autoscaling.inputs.json_reader import plain_documents
-from stowplan_autoscaling.inputs.yaml_writer import dumped
+from stowplan_autoscaling.inputs.formats.json_reader import plain_documents
+from stowplan_autoscaling.inputs.formats.yaml_writer import dumped
 from stowplan_scheduler.config import REGISTRY, EffectiveProfile
 from stowplan_scheduler.config.schema import API_VERSION, CONFIGURATION_KIND
 

@@ -9,12 +9,11 @@ from stowplan_autoscaling.contention.containers import main_container, running_c
 from stowplan_autoscaling.inputs.errors import FieldError, shown
 from stowplan_autoscaling.kernel import SECOND
 from stowplan_autoscaling.loading.manifests import Manifest
+from stowplan_autoscaling.loading.workloads.pool_use import pod_of
 from stowplan_autoscaling.spec.demand import PodCosts
 from stowplan_autoscaling.spec.errors import near
 from stowplan_autoscaling.spec.simulation import SimulationSpec
 from stowplan_scheduler.objects import Pod
-
-from .pool_use import pod_of
 
 
 def check_applications(spec: SimulationSpec, objects: Sequence[Manifest]) -> Iterator[str]:

@@ -5,14 +5,13 @@ from __future__ import annotations
 from collections.abc import Sequence
 
 from stowplan_autoscaling.inputs.errors import FieldError, shown
+from stowplan_autoscaling.loading.known import Known, labels_of_node, within
 from stowplan_autoscaling.loading.manifests import Manifest
-from stowplan_autoscaling.loading.pools.node_groups import node_names
+from stowplan_autoscaling.loading.node_groups import node_names
 from stowplan_autoscaling.spec.errors import near
 from stowplan_autoscaling.spec.faults import Fault, Nodes
 from stowplan_autoscaling.spec.simulation import SimulationSpec
 from stowplan_scheduler.names import ZONE_LABEL
-
-from .known import Known, labels_of_node, within
 
 
 def check_faults(spec: SimulationSpec, known: Known) -> None:

@@ -11,19 +11,10 @@ from typing import Final
 from stowplan_autoscaling.inputs.errors import FieldError, shown
 from stowplan_autoscaling.inputs.keys import BATCH, LONG_RUNNING
 from stowplan_autoscaling.kernel import MILLISECOND, SECOND
+from stowplan_autoscaling.loading.known import Known, at_least, unique, within
 from stowplan_autoscaling.loading.manifests import Manifest
 from stowplan_autoscaling.loading.queue_workers import check_waits
-from stowplan_autoscaling.loading.run_times import check_run_times, without_run_time
-from stowplan_autoscaling.spec.demand import Demand, RunTime
-from stowplan_autoscaling.spec.errors import near, some_of
-from stowplan_autoscaling.spec.metrics import MetricsSpec
-from stowplan_autoscaling.spec.simulation import SimulationSpec
-from stowplan_autoscaling.spec.values import format_duration
-from stowplan_autoscaling.terms import field_advice
-from stowplan_scheduler.timestamps import format_time, parse_time
-
-from .applications import check_applications
-from .autoscalers import (
+from stowplan_autoscaling.loading.workloads.autoscalers import (
     check_autoscaler,
     check_scaled_job,
     check_scaled_object_of,
@@ -32,8 +23,17 @@ from .autoscalers import (
     rivals,
     uncapped,
 )
+from stowplan_autoscaling.spec.demand import Demand, RunTime
+from stowplan_autoscaling.spec.errors import near, some_of
+from stowplan_autoscaling.spec.metrics import MetricsSpec
+from stowplan_autoscaling.spec.simulation import SimulationSpec
+from stowplan_autoscaling.spec.values import format_duration
+from stowplan_autoscaling.text.terms import field_advice
+from stowplan_scheduler.timestamps import format_time, parse_time
+
+from .applications import check_applications
 from .faults import check_faults
-from .known import Known, at_least, unique, within
+from .run_times import check_run_times, without_run_time
 from .supply import check_supply
 
 _LATEST: Final = parse_time("2261-01-01T00:00:00Z")

@@ -7,10 +7,9 @@ from collections.abc import Iterator, Sequence
 from stowplan_autoscaling.contention import UNLIMITED, pod_resources
 from stowplan_autoscaling.contention.containers import main_container, running_containers
 from stowplan_autoscaling.loading.manifests import Manifest
+from stowplan_autoscaling.loading.workloads.pool_use import pod_of
 from stowplan_autoscaling.spec.simulation import SimulationSpec
 from stowplan_scheduler.quantity import format_bytes, parse_quantity, value
-
-from .pool_use import pod_of
 
 
 def hidden_kills(spec: SimulationSpec, objects: Sequence[Manifest]) -> Iterator[str]:

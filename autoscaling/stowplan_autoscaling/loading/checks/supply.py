@@ -4,11 +4,10 @@ from __future__ import annotations
 
 from collections.abc import Iterator
 
+from stowplan_autoscaling.loading.known import at_least, within
 from stowplan_autoscaling.spec.node_pools import Disruption, NodePool
 from stowplan_autoscaling.spec.simulation import SimulationSpec
 from stowplan_autoscaling.spec.supply import SupplySpec
-
-from .known import at_least, within
 
 
 def check_supply(spec: SimulationSpec) -> Iterator[str]:

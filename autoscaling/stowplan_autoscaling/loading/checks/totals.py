@@ -8,7 +8,7 @@ from typing import Any, Final
 from stowplan_autoscaling.demand.series import Piecewise, Repeated, Series, Total
 from stowplan_autoscaling.inputs.errors import FieldError
 from stowplan_autoscaling.inputs.keys import REPLICATED
-from stowplan_autoscaling.loading.loads import Clock, Load, load_of
+from stowplan_autoscaling.loading.demand.loads import Clock, Load, load_of
 from stowplan_autoscaling.loading.manifests import Manifest
 from stowplan_autoscaling.spec.simulation import Bounds, SimulationSpec
 

@@ -6,7 +6,7 @@ from collections.abc import Sequence
 
 from stowplan_autoscaling.ecosystem.clouds import group_labels
 from stowplan_autoscaling.inputs.errors import FieldError, shown
-from stowplan_autoscaling.loading.checks.known import labels_of_node
+from stowplan_autoscaling.loading.known import labels_of_node
 from stowplan_autoscaling.loading.manifests import Manifest
 from stowplan_autoscaling.spec.errors import some_of
 from stowplan_autoscaling.spec.group_edits import GroupEdit

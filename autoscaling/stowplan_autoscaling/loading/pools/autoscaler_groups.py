@@ -17,11 +17,12 @@ from typing import Any, Final, NamedTuple
 from stowplan_autoscaling.ecosystem.clouds import group_of, service_of_group
 from stowplan_autoscaling.inputs.config_maps import AUTOSCALER_PRIORITIES, AUTOSCALER_STATUS
 from stowplan_autoscaling.inputs.errors import FieldError, InputError, shown
-from stowplan_autoscaling.inputs.yaml_reader import read_yaml
-from stowplan_autoscaling.loading.checks.known import labels_of_node
-from stowplan_autoscaling.loading.cluster_settings import ClusterSettings
+from stowplan_autoscaling.inputs.formats.yaml_reader import read_yaml
+from stowplan_autoscaling.loading.known import labels_of_node
 from stowplan_autoscaling.loading.manifests import Manifest
+from stowplan_autoscaling.loading.node_groups import GROUP_LABEL
 from stowplan_autoscaling.loading.owners import at, entries
+from stowplan_autoscaling.loading.schema.cluster_settings import ClusterSettings
 from stowplan_autoscaling.spec.cluster import Taint
 from stowplan_autoscaling.spec.errors import near, some_of
 from stowplan_autoscaling.spec.group_edits import GroupEdit, GroupEdits, GroupKubelet
@@ -30,7 +31,7 @@ from stowplan_autoscaling.spec.node_pools import NodePool
 from stowplan_autoscaling.spec.simulation import SimulationSpec
 from stowplan_autoscaling.spec.supply import ClusterAutoscalerSpec, SupplySpec
 from stowplan_autoscaling.supply.pools import KARPENTER_POOL_LABEL, POOL_LABEL
-from stowplan_autoscaling.terms import field_advice
+from stowplan_autoscaling.text.terms import field_advice
 from stowplan_scheduler.names import ZONE_LABEL
 
 from .added_groups import added_pool
@@ -39,7 +40,6 @@ from .autoscaler_health import AutoscalerHealth
 from .flag_checksums import node_autoscaler_in, withheld_flags
 from .group_edits import OUTDATED, buys_others, edited, outdated_members, with_provider_marks
 from .members import completed, offering_of
-from .node_groups import GROUP_LABEL
 
 Limits = tuple[int, int]
 

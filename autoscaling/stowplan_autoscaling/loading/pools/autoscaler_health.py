@@ -7,7 +7,7 @@ from datetime import UTC, datetime
 from typing import Any, Final, NamedTuple
 
 from stowplan_autoscaling.inputs.errors import InputError
-from stowplan_autoscaling.inputs.yaml_reader import read_yaml
+from stowplan_autoscaling.inputs.formats.yaml_reader import read_yaml
 from stowplan_autoscaling.loading.owners import at
 
 _GO_TIME: Final = re.compile(r"(\d{4}-\d\d-\d\d)[ T](\d\d:\d\d:\d\d)[.\d]* ?([+-]\d\d:?\d\d)?")

@@ -12,9 +12,9 @@ import msgspec
 
 from stowplan_autoscaling.cluster.kubelet.allocatable import allocatable
 from stowplan_autoscaling.inputs.errors import FieldError, InputError
-from stowplan_autoscaling.inputs.json_reader import json_documents
-from stowplan_autoscaling.inputs.sources import Format
-from stowplan_autoscaling.loading.checks.known import labels_of_node
+from stowplan_autoscaling.inputs.formats.json_reader import json_documents
+from stowplan_autoscaling.inputs.formats.sources import Format
+from stowplan_autoscaling.loading.known import labels_of_node
 from stowplan_autoscaling.loading.manifests import Files, Manifest
 from stowplan_autoscaling.prices import CatalogType, read_catalog
 from stowplan_autoscaling.prices.catalog_csv import read_csv_catalog

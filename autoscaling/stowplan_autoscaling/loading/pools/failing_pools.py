@@ -8,10 +8,10 @@ from typing import TYPE_CHECKING, Final
 import numpy as np
 
 from stowplan_autoscaling.loading.changed_fields import workload_of
-from stowplan_autoscaling.loading.checks.pool_use import pod_of, problem_of
-from stowplan_autoscaling.loading.dump_time import snapshot_seconds
+from stowplan_autoscaling.loading.demand.recording import NODES
+from stowplan_autoscaling.loading.dumps.taken_at import snapshot_seconds
 from stowplan_autoscaling.loading.owners import at, owner_of, template_of
-from stowplan_autoscaling.loading.recording import NODES
+from stowplan_autoscaling.loading.workloads.pool_use import pod_of, problem_of
 from stowplan_autoscaling.spec.gaps import caused_by, new_gap
 from stowplan_autoscaling.spec.node_pools import StockOut
 

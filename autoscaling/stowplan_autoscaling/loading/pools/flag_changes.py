@@ -6,7 +6,7 @@ from collections.abc import Mapping
 from typing import TYPE_CHECKING, Any, Final, NamedTuple
 
 from stowplan_autoscaling.inputs.leaves import HIDDEN, Leaf, Object
-from stowplan_autoscaling.loading.fields import Use
+from stowplan_autoscaling.loading.schema.fields import Use
 
 from .autoscaler_flags import autoscaler_flags, is_autoscaler, is_autoscaler_flag_in_force, running_defaults
 from .autoscaler_groups import may_discover_groups, pool_of_flag

@@ -9,10 +9,10 @@ from hashlib import sha256
 from typing import Any, Final
 
 from stowplan_autoscaling.inputs.shapes import WITHHELD
-from stowplan_autoscaling.loading.fields import CONTROLLERS
-from stowplan_autoscaling.loading.kept_fields import SECRET_NAME
-from stowplan_autoscaling.loading.kinds import FLAG_CHECKSUM
 from stowplan_autoscaling.loading.owners import at, entries, template_in
+from stowplan_autoscaling.loading.schema.fields import CONTROLLERS
+from stowplan_autoscaling.loading.schema.kept_fields import SECRET_NAME
+from stowplan_autoscaling.loading.schema.kinds import FLAG_CHECKSUM
 
 from .autoscaler_flags import is_autoscaler, is_read_flag, words_of
 from .karpenter_flags import flag_of_variable, is_karpenter, karpenter_flags

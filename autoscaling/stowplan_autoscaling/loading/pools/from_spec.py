@@ -8,10 +8,11 @@ from fnmatch import fnmatchcase
 from typing import Final
 
 from stowplan_autoscaling.inputs.errors import FieldError, shown
-from stowplan_autoscaling.loading.checks.known import labels_of_node
-from stowplan_autoscaling.loading.checks.node_labels import check_labels, check_taints, check_value
+from stowplan_autoscaling.loading.known import labels_of_node
 from stowplan_autoscaling.loading.manifests import Manifest
+from stowplan_autoscaling.loading.node_groups import GROUP_LABEL
 from stowplan_autoscaling.loading.owners import at
+from stowplan_autoscaling.loading.validation.node_labels import check_labels, check_taints, check_value
 from stowplan_autoscaling.prices.generic import GENERIC, generic_types
 from stowplan_autoscaling.spec.base import duplicate
 from stowplan_autoscaling.spec.errors import near
@@ -24,7 +25,6 @@ from .group_edits import edit_of, is_edited, is_outdated, with_outdated_nodes
 from .group_kubelets import with_kubelet
 from .instance_types import InstanceTypes, NodeClass
 from .members import completed, members_of, offering_of
-from .node_groups import GROUP_LABEL
 
 KARPENTER_ZONE: Final = "zone-a"
 """Of machines of a pool without zones: Karpenter knows no machine without one."""

@@ -11,7 +11,7 @@ from typing import Any, Final
 
 from stowplan_autoscaling.ecosystem.clouds import service_of_group
 from stowplan_autoscaling.inputs.errors import FieldError, shown
-from stowplan_autoscaling.loading.checks.known import labels_of_node
+from stowplan_autoscaling.loading.known import labels_of_node
 from stowplan_autoscaling.loading.manifests import Manifest
 from stowplan_autoscaling.loading.owners import at
 from stowplan_autoscaling.prices.generic import inferred
@@ -21,7 +21,7 @@ from stowplan_autoscaling.spec.group_edits import GroupEdit
 from stowplan_autoscaling.spec.node_pools import NodePool
 from stowplan_autoscaling.spec.simulation import SimulationSpec
 from stowplan_autoscaling.supply.pools import SPOT, Pool
-from stowplan_autoscaling.terms import Term
+from stowplan_autoscaling.text.terms import Term
 from stowplan_scheduler.names import ZONE_LABEL
 
 from .instance_types import InstanceTypes

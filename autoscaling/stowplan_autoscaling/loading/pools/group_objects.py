@@ -11,10 +11,10 @@ from stowplan_autoscaling.ecosystem.clouds import is_system_node, manager_of
 from stowplan_autoscaling.inputs.keys import Key
 from stowplan_autoscaling.inputs.leaves import Leaf, changed_leaves
 from stowplan_autoscaling.inputs.shapes import WITHHELD
-from stowplan_autoscaling.loading.checks.known import labels_of_node
-from stowplan_autoscaling.loading.cluster_settings import ClusterSettings
+from stowplan_autoscaling.loading.known import labels_of_node
 from stowplan_autoscaling.loading.manifests import Manifest
 from stowplan_autoscaling.loading.owners import at, entries, template_of
+from stowplan_autoscaling.loading.schema.cluster_settings import ClusterSettings
 from stowplan_autoscaling.spec.group_edits import GroupEdit, GroupEdits
 from stowplan_autoscaling.supply.cluster_autoscaler.options import default_flags
 from stowplan_autoscaling.supply.pools import ON_DEMAND

@@ -15,9 +15,10 @@ from typing import Final, NamedTuple
 
 from stowplan_autoscaling.ecosystem.clouds import is_serverless
 from stowplan_autoscaling.inputs.errors import FieldError, shown
-from stowplan_autoscaling.loading.checks.known import labels_of_node
-from stowplan_autoscaling.loading.checks.node_labels import check_labels, check_value
+from stowplan_autoscaling.loading.known import labels_of_node
 from stowplan_autoscaling.loading.manifests import Manifest
+from stowplan_autoscaling.loading.node_groups import MAX_PODS, allocatable_of
+from stowplan_autoscaling.loading.validation.node_labels import check_labels, check_value
 from stowplan_autoscaling.prices import PriceBook, generic, reservations
 from stowplan_autoscaling.prices.book import DEFAULT_CURRENCY
 from stowplan_autoscaling.prices.hardware import GPU_RESOURCES, KWOK_PREFIX, TYPE_PREFIXES, Cloud, Hardware, cloud_of
@@ -27,10 +28,8 @@ from stowplan_autoscaling.spec.errors import some_of
 from stowplan_autoscaling.spec.node_pools import InstanceType
 from stowplan_autoscaling.spec.simulation import SimulationSpec
 from stowplan_autoscaling.supply.pools import ARCH_LABEL, INSTANCE_TYPE_LABEL, ON_DEMAND, OS_LABEL, SPOT, MachineType
-from stowplan_autoscaling.terms import Term, field_advice
+from stowplan_autoscaling.text.terms import Term, field_advice
 from stowplan_scheduler.quantity import NANOS, parse_quantity, quantity_text
-
-from .node_groups import MAX_PODS, allocatable_of
 
 Estimate = tuple[str, str, float]
 """An Estimate is the instance type, capacity type and price of an offering whose price is estimated."""

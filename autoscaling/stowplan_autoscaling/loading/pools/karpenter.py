@@ -11,11 +11,12 @@ from pydantic import ValidationError
 
 from stowplan_autoscaling.inputs.decode import field_path, without_nulls
 from stowplan_autoscaling.inputs.errors import FieldError, shown
-from stowplan_autoscaling.loading.checks.known import labels_of_node
-from stowplan_autoscaling.loading.checks.node_labels import check_key, check_taints, check_value
-from stowplan_autoscaling.loading.checks.pool_use import pods_of, wants_windows
-from stowplan_autoscaling.loading.dump_fields import condition_of
+from stowplan_autoscaling.loading.dumps.fields import condition_of
+from stowplan_autoscaling.loading.known import labels_of_node
 from stowplan_autoscaling.loading.manifests import Manifest
+from stowplan_autoscaling.loading.pool_objects import CLAIM, KARPENTER, PoolObjects, group_of
+from stowplan_autoscaling.loading.validation.node_labels import check_key, check_taints, check_value
+from stowplan_autoscaling.loading.workloads.pool_use import pods_of, wants_windows
 from stowplan_autoscaling.spec.cluster import Taint
 from stowplan_autoscaling.spec.errors import field_error, some_of
 from stowplan_autoscaling.spec.gaps import Notices, new_gap
@@ -33,7 +34,6 @@ from .instance_types import InstanceTypes, NodeClass
 from .karpenter_flags import KarpenterFlags
 from .members import completed, members_of
 from .node_classes import class_of
-from .objects import CLAIM, KARPENTER, PoolObjects, group_of
 from .reservations import with_reservations, with_reserved_nodes
 from .selection import ZONE_ID, allowed_types, allowed_zones, is_about_types, satisfies
 

@@ -17,7 +17,7 @@ from stowplan_autoscaling.loading.manifests import Manifest
 from stowplan_autoscaling.loading.owners import at, entries, template_of
 from stowplan_autoscaling.spec.gaps import Notices, new_gap
 from stowplan_autoscaling.spec.supply import KarpenterSpec
-from stowplan_autoscaling.terms import field_advice
+from stowplan_autoscaling.text.terms import field_advice
 
 _IMAGE: Final = re.compile(r"(^|/)karpenter(/controller|-provider-\w+(/\w+)?|-\w*controller)?([:@]|$)")
 GATES: Final = "feature-gates"

@@ -6,9 +6,10 @@ from collections.abc import Collection, Iterator, Mapping, Sequence
 from typing import Final
 
 from stowplan_autoscaling.ecosystem.clouds import group_labels, spot_labels
-from stowplan_autoscaling.loading.checks.known import labels_of_node
-from stowplan_autoscaling.loading.checks.node_labels import SET_ELSEWHERE
+from stowplan_autoscaling.loading.known import labels_of_node
 from stowplan_autoscaling.loading.manifests import Manifest
+from stowplan_autoscaling.loading.node_groups import GROUP_LABEL
+from stowplan_autoscaling.loading.validation.node_labels import SET_ELSEWHERE
 from stowplan_autoscaling.prices import Offering
 from stowplan_autoscaling.spec.errors import some_of
 from stowplan_autoscaling.spec.node_pools import NodePool
@@ -21,10 +22,8 @@ from stowplan_autoscaling.supply.pools import (
     SPOT,
     Pool,
 )
-from stowplan_autoscaling.terms import Term
+from stowplan_autoscaling.text.terms import Term
 from stowplan_scheduler.names import REGION_LABEL, ZONE_LABEL
-
-from .node_groups import GROUP_LABEL
 
 POOL_LABELS: Final = (POOL_LABEL, KARPENTER_POOL_LABEL, *group_labels())
 _SPOT_LABELS: Final = frozenset({(CAPACITY_TYPE_LABEL, SPOT), *spot_labels()})

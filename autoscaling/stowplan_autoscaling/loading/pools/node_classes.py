@@ -12,16 +12,16 @@ from stowplan_autoscaling.ecosystem.clouds.aws import AUTO_MODE_CLASS
 from stowplan_autoscaling.inputs.decode import field_path, without_nulls
 from stowplan_autoscaling.inputs.errors import FieldError, InputError, shown
 from stowplan_autoscaling.loading.changed_fields import changed_checksums, changed_fields
-from stowplan_autoscaling.loading.fields import RULES, use_of
 from stowplan_autoscaling.loading.manifests import Manifest
 from stowplan_autoscaling.loading.owners import at, entries
+from stowplan_autoscaling.loading.pool_objects import PoolObjects, group_of
+from stowplan_autoscaling.loading.schema.fields import RULES, use_of
 from stowplan_autoscaling.prices.reservations import BOTTLEROCKET, GIB, WINDOWS, NodeSettings
 from stowplan_autoscaling.spec.errors import fields_of
 from stowplan_autoscaling.spec.karpenter import ClaimSpec, ClassSpec, Kubelet
 from stowplan_scheduler.quantity import QuantityError, parse_quantity
 
 from .instance_types import NodeClass
-from .objects import PoolObjects, group_of
 
 _PROVIDERS: Final = {kind.name: (kind.group, cloud.name, kind.type_prefix) for kind, cloud in node_classes()}
 """By kind: API group, cloud, and the prefix of the labels of instance types."""

@@ -7,7 +7,7 @@ from typing import Any, Final
 
 from stowplan_autoscaling.ecosystem.clouds.gcp import MACHINE_FAMILY
 from stowplan_autoscaling.inputs.errors import FieldError
-from stowplan_autoscaling.loading.checks.known import labels_of_node
+from stowplan_autoscaling.loading.known import labels_of_node
 from stowplan_autoscaling.loading.manifests import Manifest
 from stowplan_autoscaling.prices import generic
 from stowplan_autoscaling.prices.hardware import TYPE_PREFIXES
@@ -16,7 +16,7 @@ from stowplan_autoscaling.supply.karpenter.labels import ARCH, INSTANCE_TYPE, OS
 from stowplan_autoscaling.supply.karpenter.requirement import Requirement
 from stowplan_autoscaling.supply.karpenter.requirements import Requirements
 from stowplan_autoscaling.supply.pools import ON_DEMAND
-from stowplan_autoscaling.terms import Term
+from stowplan_autoscaling.text.terms import Term
 
 from .instance_types import InstanceTypes, NodeClass
 

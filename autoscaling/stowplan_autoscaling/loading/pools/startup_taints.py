@@ -8,9 +8,9 @@ from dataclasses import replace
 from typing import TYPE_CHECKING, Final
 
 from stowplan_autoscaling.ecosystem.clouds import group_labels
-from stowplan_autoscaling.loading.checks.pool_use import pod_of, problem_of
-from stowplan_autoscaling.loading.marks import CLOUD_DOMAINS, is_in_domains
 from stowplan_autoscaling.loading.owners import at, entries, image_names, template_of
+from stowplan_autoscaling.loading.schema.marks import CLOUD_DOMAINS, is_in_domains
+from stowplan_autoscaling.loading.workloads.pool_use import pod_of, problem_of
 from stowplan_autoscaling.spec.gaps import new_gap
 from stowplan_scheduler.tolerations import is_tolerated
 

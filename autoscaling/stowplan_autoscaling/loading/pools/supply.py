@@ -9,16 +9,15 @@ from typing import Any
 
 from stowplan_autoscaling.inputs.decode import without_nulls
 from stowplan_autoscaling.inputs.errors import FieldError, InputError, shown
-from stowplan_autoscaling.loading.checks.known import labels_of_node
-from stowplan_autoscaling.loading.checks.price_use import doubtful_prices, unused_prices
-from stowplan_autoscaling.loading.cluster_settings import ClusterSettings
-from stowplan_autoscaling.loading.deleting import not_deleted
+from stowplan_autoscaling.loading.admission.deleting import not_deleted
+from stowplan_autoscaling.loading.known import labels_of_node
 from stowplan_autoscaling.loading.manifests import Files, Manifest
+from stowplan_autoscaling.loading.pool_objects import CLAIM, KARPENTER, POOL, STOWPLAN, PoolObjects
 from stowplan_autoscaling.loading.providers.buffers import placeholders
 from stowplan_autoscaling.loading.providers.charges import cost_gaps, surcharges_of
 from stowplan_autoscaling.loading.providers.fargate import FARGATE_WARNING, fargate_prices
 from stowplan_autoscaling.loading.providers.gke import autopilot_gap, with_class_pools
-from stowplan_autoscaling.loading.providers.new_nodes import address_gaps, with_cilium_taint, with_static_pods
+from stowplan_autoscaling.loading.schema.cluster_settings import ClusterSettings
 from stowplan_autoscaling.loading.typed import typed_object
 from stowplan_autoscaling.prices import PriceBook
 from stowplan_autoscaling.prices.generic import inferred
@@ -30,7 +29,7 @@ from stowplan_autoscaling.spec.recording import Gap
 from stowplan_autoscaling.spec.simulation import SimulationSpec
 from stowplan_autoscaling.spec.supply import SupplySpec
 from stowplan_autoscaling.supply.pools import KARPENTER_POOL_LABEL, ON_DEMAND, Offer, Pool
-from stowplan_autoscaling.terms import Term
+from stowplan_autoscaling.text.terms import Term
 
 from .catalogs import catalog_of
 from .from_spec import check_stock_outs, node_offers, pool_of, pools_of
@@ -38,8 +37,9 @@ from .group_edits import assume_new_types
 from .instance_types import Estimate, InstanceTypes
 from .karpenter_flags import KarpenterFlags
 from .members import members_of, offering_of, strangers
-from .objects import CLAIM, KARPENTER, POOL, STOWPLAN, PoolObjects
+from .new_nodes import address_gaps, with_cilium_taint, with_static_pods
 from .own import OPERATOR, OwnPool, as_operated, beside_karpenter, check_running, with_members
+from .price_use import doubtful_prices, unused_prices
 from .reservations import with_commitments
 
 

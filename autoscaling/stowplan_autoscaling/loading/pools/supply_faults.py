@@ -10,17 +10,17 @@ from typing import Final, Literal, NamedTuple
 
 from stowplan_autoscaling.ecosystem.clouds.aws import AUTO_MODE_CLASS
 from stowplan_autoscaling.inputs.config_maps import AUTOSCALER_STATUS
-from stowplan_autoscaling.loading.cluster_settings import ClusterSettings
-from stowplan_autoscaling.loading.dump_fields import Object, condition_of, seconds_of
-from stowplan_autoscaling.loading.health import container_failure
+from stowplan_autoscaling.loading.dumps.fields import Object, condition_of, seconds_of
+from stowplan_autoscaling.loading.dumps.health import container_failure
 from stowplan_autoscaling.loading.manifests import Manifest
 from stowplan_autoscaling.loading.owners import at, dig
+from stowplan_autoscaling.loading.pool_objects import KARPENTER, POOL, group_of
+from stowplan_autoscaling.loading.schema.cluster_settings import ClusterSettings
 
 from .autoscaler_flags import is_autoscaler
 from .autoscaler_groups import failing_groups, scaled_pools
 from .autoscaler_health import health_of
 from .flag_checksums import node_autoscaler_in, withheld_flags
-from .objects import KARPENTER, POOL, group_of
 
 _LASTING: Final = 600
 """A state that has lasted this many seconds is no longer a start, a rollout or one failed attempt."""

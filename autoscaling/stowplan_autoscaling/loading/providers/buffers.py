@@ -13,10 +13,10 @@ from typing import Final
 
 from stowplan_autoscaling.inputs.collect import MAX_PODS
 from stowplan_autoscaling.inputs.errors import FieldError, shown
-from stowplan_autoscaling.loading.checks.pool_use import pod_of
+from stowplan_autoscaling.loading.dumps.rebuilding import replicas_of
 from stowplan_autoscaling.loading.manifests import Manifest
 from stowplan_autoscaling.loading.owners import at, template_of
-from stowplan_autoscaling.loading.rebuilding import replicas_of
+from stowplan_autoscaling.loading.workloads.pool_use import pod_of
 from stowplan_autoscaling.spec.karpenter import BufferSpec
 from stowplan_scheduler.quantity import parse_quantity, quantity_text
 from stowplan_scheduler.resources import pod_requests

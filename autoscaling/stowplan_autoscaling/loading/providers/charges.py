@@ -9,7 +9,7 @@ from typing import Final
 
 from stowplan_autoscaling.ecosystem.clouds import is_serverless, service_of
 from stowplan_autoscaling.ecosystem.clouds.aws import AUTO_MODE
-from stowplan_autoscaling.loading.checks.known import labels_of_node
+from stowplan_autoscaling.loading.known import labels_of_node
 from stowplan_autoscaling.loading.manifests import Manifest
 from stowplan_autoscaling.loading.owners import Owners, at, entries, template_of
 from stowplan_autoscaling.spec.errors import some_of

@@ -10,10 +10,10 @@ from collections.abc import Sequence
 from typing import Final
 
 from stowplan_autoscaling.ecosystem.clouds.aws import FARGATE
-from stowplan_autoscaling.loading.checks.known import labels_of_node
-from stowplan_autoscaling.loading.checks.pool_use import pod_of
+from stowplan_autoscaling.loading.known import labels_of_node
 from stowplan_autoscaling.loading.manifests import Manifest
 from stowplan_autoscaling.loading.owners import at
+from stowplan_autoscaling.loading.workloads.pool_use import pod_of
 from stowplan_autoscaling.prices.reservations import GIB
 from stowplan_scheduler.quantity import NANOS
 from stowplan_scheduler.resources import pod_requests

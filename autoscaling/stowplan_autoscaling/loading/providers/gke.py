@@ -5,10 +5,10 @@ from __future__ import annotations
 from collections.abc import Iterator, Mapping, Sequence
 from typing import Any, Final
 
-from stowplan_autoscaling.loading.checks.known import labels_of_node
+from stowplan_autoscaling.loading.known import labels_of_node
 from stowplan_autoscaling.loading.manifests import Manifest
 from stowplan_autoscaling.loading.owners import at, entries, owner_of, put, template_of, with_template
-from stowplan_autoscaling.loading.schedulers import scheduler_name
+from stowplan_autoscaling.loading.schedulers.assigning import scheduler_name
 from stowplan_autoscaling.prices import generic
 from stowplan_autoscaling.spec.errors import some_of
 from stowplan_autoscaling.spec.gaps import new_gap

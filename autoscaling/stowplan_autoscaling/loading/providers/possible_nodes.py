@@ -9,10 +9,10 @@ from typing import Any, Final
 import msgspec
 
 from stowplan_autoscaling.ecosystem.clouds import group_labels
-from stowplan_autoscaling.loading.checks.known import labels_of_node
-from stowplan_autoscaling.loading.checks.pool_use import pod_of
+from stowplan_autoscaling.loading.known import labels_of_node
 from stowplan_autoscaling.loading.manifests import Manifest
 from stowplan_autoscaling.loading.owners import at, entries, template_of
+from stowplan_autoscaling.loading.workloads.pool_use import pod_of
 from stowplan_autoscaling.supply.pools import ARCH_LABEL, HOSTNAME_LABEL, OS_LABEL
 from stowplan_scheduler.defaulting import default_pod
 from stowplan_scheduler.names import REGION_LABEL, ZONE_LABEL

@@ -7,7 +7,7 @@ from collections.abc import Iterator, Sequence
 from stowplan_autoscaling.ecosystem.clouds.aws import FARGATE
 from stowplan_autoscaling.ecosystem.provisioners import provisioner_of
 from stowplan_autoscaling.loading.changed_fields import workload_of
-from stowplan_autoscaling.loading.checks.known import labels_of_node
+from stowplan_autoscaling.loading.known import labels_of_node
 from stowplan_autoscaling.loading.manifests import Manifest
 from stowplan_autoscaling.loading.owners import Owners, at, owner_of, template_of
 from stowplan_autoscaling.spec.errors import some_of

@@ -13,10 +13,10 @@ from collections.abc import Mapping, Sequence
 from string import Formatter
 from typing import Any, Final
 
-from stowplan_autoscaling.answers import clauses
-from stowplan_autoscaling.answers.durations import seconds
 from stowplan_autoscaling.ecosystem.workloads import traits_of
 from stowplan_autoscaling.inputs.keys import Key
+from stowplan_autoscaling.text import clauses
+from stowplan_autoscaling.text.durations import seconds
 
 _MOST_NAMED: Final = 2
 _NUMBERS: Final = ("One", "Two", "Three", "Four", "Five", "Six", "Seven", "Eight", "Nine")

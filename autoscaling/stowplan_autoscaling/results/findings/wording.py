@@ -9,10 +9,10 @@ from typing import TYPE_CHECKING, Any, Final, NamedTuple, TypeVar
 
 from msgspec.structs import replace
 
-from stowplan_autoscaling.answers.clauses import continued
 from stowplan_autoscaling.inputs.keys import Key
 from stowplan_autoscaling.results.report import Finding, FindingAction
 from stowplan_autoscaling.spec.errors import some_of
+from stowplan_autoscaling.text.clauses import continued
 
 from .causes.cause import Next
 from .templates import as_sentence, capitalized, fields_of, fill, named, number_range

@@ -15,7 +15,7 @@ from typing import Final, NamedTuple
 import msgspec
 from msgspec.structs import replace
 
-from stowplan_autoscaling.inputs.claims import has_claims
+from stowplan_autoscaling.inputs.storage.claims import has_claims
 from stowplan_scheduler.objects import (
     ApiStruct,
     ContainerStatus,

@@ -12,7 +12,7 @@ from typing import Final, NamedTuple
 
 import numpy as np
 
-from stowplan_autoscaling.inputs.drivers import EBS, csi_name, limits_of, terms_of
+from stowplan_autoscaling.inputs.storage.drivers import EBS, csi_name, limits_of, terms_of
 from stowplan_scheduler.objects import (
     IMMEDIATE,
     CSINode,

@@ -7,13 +7,13 @@ from typing import Final, NamedTuple
 
 import numpy as np
 
-from stowplan_autoscaling.experiment.footprints import Footprint
+from stowplan_autoscaling.experiment.checks.rollout import Releases, rollout_findings
+from stowplan_autoscaling.experiment.checks.static import static_findings
+from stowplan_autoscaling.experiment.measures.footprints import Footprint
 from stowplan_autoscaling.experiment.pricing.placement import MEMORY, PODS
 from stowplan_autoscaling.experiment.pricing.recorded import RecordedCluster
-from stowplan_autoscaling.experiment.rollout_check import Releases, rollout_findings
 from stowplan_autoscaling.experiment.small_run.neighbours import Neighbours
 from stowplan_autoscaling.experiment.small_run.room import SpareCapacity
-from stowplan_autoscaling.experiment.static_checks import static_findings
 from stowplan_autoscaling.inputs.keys import Key
 from stowplan_autoscaling.loading.load import LoadedSimulation
 from stowplan_autoscaling.results.review import StaticFinding

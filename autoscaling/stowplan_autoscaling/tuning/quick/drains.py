@@ -6,13 +6,13 @@ from collections.abc import Iterable, Iterator
 from typing import Final
 
 from stowplan_autoscaling.cosim.one_off_pods import usual_retries
+from stowplan_autoscaling.experiment.measures.pool_use import is_autoscaled
 from stowplan_autoscaling.experiment.pricing.holds import PoolHold, pool_holds
 from stowplan_autoscaling.experiment.pricing.kept_nodes import least_nodes
 from stowplan_autoscaling.experiment.pricing.placement import PODS, Placement
-from stowplan_autoscaling.experiment.pricing.pool_use import is_autoscaled
 from stowplan_autoscaling.experiment.pricing.recorded import RecordedCluster
 from stowplan_autoscaling.experiment.small_run.cutting import node_start
-from stowplan_autoscaling.experiment.spare_replicas import without_spare_replica
+from stowplan_autoscaling.experiment.today.spare_replicas import without_spare_replica
 from stowplan_autoscaling.kernel import SECOND
 from stowplan_autoscaling.loading.owners import at
 from stowplan_autoscaling.loading.typed import typed_object

@@ -9,19 +9,20 @@ import numpy as np
 from msgspec.structs import replace
 
 from stowplan_autoscaling.edits.origins import rollouts_of
+from stowplan_autoscaling.experiment.aggregation.reviewing import without_runs
+from stowplan_autoscaling.experiment.amounts import counted
 from stowplan_autoscaling.experiment.comparison import ComparisonReport, Rank, Scope
-from stowplan_autoscaling.experiment.coverage import coverage_of
+from stowplan_autoscaling.experiment.confidence.coverage import coverage_of
 from stowplan_autoscaling.experiment.pricing.holds import pool_holds
 from stowplan_autoscaling.experiment.pricing.placement import CPU, MEMORY
 from stowplan_autoscaling.experiment.pricing.recorded import RecordedCluster
-from stowplan_autoscaling.experiment.reviewing import without_runs
-from stowplan_autoscaling.experiment.spare_replicas import without_spare_replica
-from stowplan_autoscaling.experiment.wording import counted, seconds
-from stowplan_autoscaling.inputs.amounts import HOURS_PER_MONTH
+from stowplan_autoscaling.experiment.today.spare_replicas import without_spare_replica
+from stowplan_autoscaling.inputs.formats.amounts import HOURS_PER_MONTH
 from stowplan_autoscaling.inputs.keys import REPLICATED, Key
 from stowplan_autoscaling.results.review import Review
 from stowplan_autoscaling.spec.errors import some_of
 from stowplan_autoscaling.spec.option_terms import terms_of
+from stowplan_autoscaling.text.durations import seconds
 from stowplan_autoscaling.tuning import sentences
 from stowplan_autoscaling.tuning.changes import CURRENT, TUNED, batches_of
 from stowplan_autoscaling.tuning.cluster import has_autoscaler

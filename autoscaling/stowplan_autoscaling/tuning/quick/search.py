@@ -8,11 +8,11 @@ from functools import cached_property
 from sys import maxsize
 from typing import Final
 
-from stowplan_autoscaling.experiment.backtest import backtest_of
+from stowplan_autoscaling.experiment.confidence.backtest import backtest_of
+from stowplan_autoscaling.experiment.measures.run_tables import Held
 from stowplan_autoscaling.experiment.plan import Plan
 from stowplan_autoscaling.experiment.pricing.placement import Placement
 from stowplan_autoscaling.experiment.pricing.recorded import RecordedCluster
-from stowplan_autoscaling.experiment.run_tables import Held
 from stowplan_autoscaling.experiment.small_run.reach import reach_of
 from stowplan_autoscaling.inputs.errors import InputError
 from stowplan_autoscaling.loading.load import LoadedSimulation, parse_simulation

@@ -15,7 +15,7 @@ from typing import Any
 import click
 
 from stowplan_autoscaling.extenders import ANY_URL, ExtenderFunction, ExtenderRequest, function_for
-from stowplan_autoscaling.one_line import one_line
+from stowplan_autoscaling.text.one_line import one_line
 from stowplan_operator.cli.application import BadInput
 from stowplan_operator.net import UrlRules
 from stowplan_operator.net.extenders import ExtenderClient

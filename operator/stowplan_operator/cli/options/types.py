@@ -51,7 +51,7 @@ def metric_name(ctx: click.Context, param: click.Parameter, value: str) -> str:
 
 def _max_input(ctx: click.Context, param: click.Parameter, value: str | None) -> None:
     if value is not None:
-        from stowplan_autoscaling.inputs.sources import input_limit
+        from stowplan_autoscaling.inputs.formats.sources import input_limit
 
         ctx.with_resource(input_limit(size(ctx, param, value)))
 

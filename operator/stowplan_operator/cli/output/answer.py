@@ -10,7 +10,7 @@ from typing import IO, Final, TypeGuard
 
 from rich.text import Text
 
-from stowplan_autoscaling.answers.blocks import (
+from stowplan_autoscaling.text.blocks import (
     AS_BLOCKS,
     Answer,
     Block,
@@ -23,7 +23,7 @@ from stowplan_autoscaling.answers.blocks import (
     Table,
     size_of,
 )
-from stowplan_autoscaling.one_line import one_line, shortened, shortened_apart
+from stowplan_autoscaling.text.one_line import one_line, shortened, shortened_apart
 
 from .console import console_of
 

@@ -6,13 +6,13 @@ from collections.abc import Sequence
 from dataclasses import replace
 from typing import IO, Final
 
-from stowplan_autoscaling.answers.blocks import Block, Cell, Column, Listing, Table
 from stowplan_autoscaling.ecosystem.real_names import RealNames
+from stowplan_autoscaling.experiment.amounts import amount
 from stowplan_autoscaling.experiment.comparison import ComparisonReport
-from stowplan_autoscaling.experiment.wording import amount
 from stowplan_autoscaling.experiment.wording.answer import answer_of
 from stowplan_autoscaling.experiment.wording.details import goal_blocks, metric_blocks, setting_blocks
 from stowplan_autoscaling.experiment.wording.repeating import Asked
+from stowplan_autoscaling.text.blocks import Block, Cell, Column, Listing, Table
 
 from .answer import print_answer
 from .sparklines import sparkline, sparks_of

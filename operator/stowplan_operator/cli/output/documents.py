@@ -26,6 +26,6 @@ def print_yaml(report: msgspec.Struct) -> None:
     """The same fields in the same order."""
     import msgspec
 
-    from stowplan_autoscaling.inputs.yaml_writer import dumped
+    from stowplan_autoscaling.inputs.formats.yaml_writer import dumped
 
     click.echo(dumped(msgspec.to_builtins(report), allow_unicode=True), nl=False)

@@ -6,9 +6,9 @@ import re
 from collections.abc import Sequence
 from typing import Final
 
-from stowplan_autoscaling.answers.blocks import Block, Cell, Column, Listing, Paragraph, Table
-from stowplan_autoscaling.answers.clauses import sentence
 from stowplan_autoscaling.placement import ExplanationReport, NodeVerdictReport, RejectionReport
+from stowplan_autoscaling.text.blocks import Block, Cell, Column, Listing, Paragraph, Table
+from stowplan_autoscaling.text.clauses import sentence
 
 MOST_NODES: Final = 40
 """Nodes listed with their scores; the rest is counted. JSON and YAML hold them all."""

@@ -5,7 +5,6 @@ from __future__ import annotations
 from collections.abc import Callable, Iterator, Sequence
 from typing import IO, Final
 
-from stowplan_autoscaling.answers.blocks import Answer, Block, Cell, Column, Listing, Table
 from stowplan_autoscaling.placement import (
     Amount,
     ConfigurationReport,
@@ -14,6 +13,7 @@ from stowplan_autoscaling.placement import (
     ResourceReport,
     highlights,
 )
+from stowplan_autoscaling.text.blocks import Answer, Block, Cell, Column, Listing, Table
 
 from .answer import print_answer
 from .explain_tables import explanation_blocks

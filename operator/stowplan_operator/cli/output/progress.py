@@ -12,8 +12,8 @@ from typing import TYPE_CHECKING, Final
 
 import click
 
-from stowplan_autoscaling.answers.durations import seconds
-from stowplan_autoscaling.one_line import one_line
+from stowplan_autoscaling.text.durations import seconds
+from stowplan_autoscaling.text.one_line import one_line
 
 if TYPE_CHECKING:
     from rich.progress import Progress

@@ -6,14 +6,14 @@ from collections.abc import Callable, Iterator, Sequence
 from functools import partial
 from typing import IO, Final
 
-from stowplan_autoscaling.answers.blocks import Answer, Block, Cell, Column, FindingList, Paragraph, Table
-from stowplan_autoscaling.answers.clauses import sentence
-from stowplan_autoscaling.answers.durations import seconds
-from stowplan_autoscaling.experiment.wording import amount, counted
+from stowplan_autoscaling.experiment.amounts import amount, counted
 from stowplan_autoscaling.experiment.wording.finding_cards import finding_card
 from stowplan_autoscaling.results.findings import chains, is_broken, top
 from stowplan_autoscaling.results.report import CostReport, Finding, Level, RunReport, WaitingReport
 from stowplan_autoscaling.spec.errors import some_of
+from stowplan_autoscaling.text.blocks import Answer, Block, Cell, Column, FindingList, Paragraph, Table
+from stowplan_autoscaling.text.clauses import sentence
+from stowplan_autoscaling.text.durations import seconds
 
 from .answer import print_answer
 from .console import console_of

@@ -10,10 +10,10 @@ from collections.abc import Mapping
 from dataclasses import dataclass
 from typing import Any, Final
 
-from stowplan_operator.handlers.accepted import Accepted, mode_of
-from stowplan_operator.handlers.choosing import Compiler, Hold, ProblemError
 from stowplan_operator.handlers.names import PROFILE
 from stowplan_operator.handlers.observed import Observed, integer, mapping, text
+from stowplan_operator.handlers.profiles.accepted import Accepted, mode_of
+from stowplan_operator.handlers.profiles.choosing import Compiler, Hold, ProblemError
 from stowplan_operator.resources.scheduler_profile import MAX_BACKTEST_ERROR
 from stowplan_operator.simulations.messages import COMPLETED, PASSED, Trial
 from stowplan_operator.worker.settings import Mode

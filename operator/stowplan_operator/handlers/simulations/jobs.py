@@ -16,10 +16,10 @@ from stowplan_operator.api.call import Call, encode
 from stowplan_operator.api.client import ApiClient
 from stowplan_operator.api.errors import ApiError
 from stowplan_operator.api.kinds import Resource
-from stowplan_operator.handlers.deployments import DeploymentSettings, trouble_of
 from stowplan_operator.handlers.listing import OWN_PODS, list_all
 from stowplan_operator.handlers.observed import entries, mapping, text
-from stowplan_operator.handlers.worker_pod import inherited_from, with_settings
+from stowplan_operator.handlers.workers.deployments import DeploymentSettings, trouble_of
+from stowplan_operator.handlers.workers.worker_pod import inherited_from, with_settings
 from stowplan_operator.simulations.messages import (
     EXECUTOR_UNAVAILABLE,
     MAX_REPORT_BYTES,

@@ -6,11 +6,11 @@ from collections.abc import Iterable, Mapping, Sequence
 from dataclasses import dataclass, field
 from typing import Any
 
-from stowplan_operator.handlers.accepted import Memory
-from stowplan_operator.handlers.choosing import Compiler, Hold, Verdict
 from stowplan_operator.handlers.model_status import ModelVerdict, VerdictKey, verdict_key
 from stowplan_operator.handlers.names import SIMULATION
 from stowplan_operator.handlers.observed import Observed, mapping
+from stowplan_operator.handlers.profiles.accepted import Memory
+from stowplan_operator.handlers.profiles.choosing import Compiler, Hold, Verdict
 from stowplan_operator.worker.settings import Mode
 
 from .gate import gate_name, gate_of

@@ -9,8 +9,8 @@ from collections.abc import Mapping
 from dataclasses import dataclass
 from typing import Any, Final
 
-from stowplan_operator.handlers.choosing import Verdict
 from stowplan_operator.handlers.observed import integer, mapping
+from stowplan_operator.handlers.profiles.choosing import Verdict
 from stowplan_operator.simulations.messages import PASSED
 from stowplan_operator.worker.settings import Mode
 from stowplan_scheduler.timestamps import NANOSECONDS

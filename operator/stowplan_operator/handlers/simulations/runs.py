@@ -8,7 +8,7 @@ from typing import Any, Final
 
 from stowplan_autoscaling.cluster.controllers.cron_job.errors import ScheduleError
 from stowplan_autoscaling.cluster.controllers.cron_job.schedule import parse_schedule
-from stowplan_autoscaling.one_line import one_line
+from stowplan_autoscaling.text.one_line import one_line
 from stowplan_operator.handlers.observed import Observed, integer, mapping, text
 from stowplan_operator.resources.run_status import MAX_WARNINGS
 from stowplan_operator.simulations.messages import TRANSIENT, Outcome, RunError, Trial

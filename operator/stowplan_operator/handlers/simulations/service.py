@@ -13,14 +13,14 @@ from typing import Any, Final
 import msgspec
 from aiohttp import web
 
-from stowplan_autoscaling.one_line import one_line
+from stowplan_autoscaling.text.one_line import one_line
 from stowplan_operator.api.call import Call, encode
 from stowplan_operator.api.client import ApiClient
 from stowplan_operator.api.errors import ApiError
-from stowplan_operator.handlers.deployments import DeploymentSettings
 from stowplan_operator.handlers.listing import OURS
 from stowplan_operator.handlers.names import SIMULATION
 from stowplan_operator.handlers.observed import Observed
+from stowplan_operator.handlers.workers.deployments import DeploymentSettings
 from stowplan_operator.simulations.messages import (
     COMPLETED,
     PASSED,

@@ -8,7 +8,7 @@ from stowplan_autoscaling.cluster.objects.controller_revision import ControllerR
 from stowplan_autoscaling.cluster.objects.stateful_set import StatefulSet
 from stowplan_autoscaling.cluster.pod_template import pod_from_template
 from stowplan_autoscaling.cluster.pods import ENDED, RUNNING, ClusterPod
-from stowplan_autoscaling.inputs.claims import with_claim_volumes
+from stowplan_autoscaling.inputs.storage.claims import with_claim_volumes
 from stowplan_autoscaling.kernel import SECOND
 from stowplan_scheduler.objects import OwnerReference
 

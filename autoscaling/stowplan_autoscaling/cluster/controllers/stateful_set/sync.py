@@ -19,7 +19,7 @@ from stowplan_autoscaling.cluster.int_or_percent import scaled_value
 from stowplan_autoscaling.cluster.objects.apps import Condition
 from stowplan_autoscaling.cluster.objects.conditions import condition_of
 from stowplan_autoscaling.cluster.objects.stateful_set import ON_DELETE, RECREATE, StatefulSet, StatefulSetStatus
-from stowplan_autoscaling.inputs.claims import claims_of_set
+from stowplan_autoscaling.inputs.storage.claims import claims_of_set
 from stowplan_autoscaling.kernel import MILLISECOND
 
 from . import identity

@@ -10,7 +10,7 @@ from stowplan_autoscaling.edits.remedy import (
     Setting,
 )
 from stowplan_autoscaling.loading.changed_fields import SCHEDULER
-from stowplan_autoscaling.loading.job_groups import runs_by_group
+from stowplan_autoscaling.loading.queries.job_groups import runs_by_group
 
 from .cause import Cause, Fix
 from .resources import OOM, RAISE_REQUEST

@@ -5,7 +5,7 @@ from __future__ import annotations
 from typing import Final
 
 from stowplan_autoscaling.inputs.needs import MIN_READY, Need
-from stowplan_autoscaling.loading.operators import OPERATORS
+from stowplan_autoscaling.loading.dumps.operators import OPERATORS
 from stowplan_autoscaling.spec.errors import some_of
 
 _ONLY_ONE: Final = {

@@ -22,8 +22,8 @@ from stowplan_autoscaling.edits.remedy import (
 )
 from stowplan_autoscaling.edits.setters import set_key
 from stowplan_autoscaling.kernel import MINUTE
-from stowplan_autoscaling.loading.checks.known import labels_of_node
-from stowplan_autoscaling.loading.dumps import is_unready
+from stowplan_autoscaling.loading.dumps.resuming import is_unready
+from stowplan_autoscaling.loading.known import labels_of_node
 from stowplan_autoscaling.loading.manifests import Manifest
 from stowplan_autoscaling.loading.owners import at, entries
 from stowplan_autoscaling.loading.pools.group_objects import AUTOSCALER, AUTOSCALER_NAME, GROUP

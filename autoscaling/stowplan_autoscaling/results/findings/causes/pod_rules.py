@@ -19,9 +19,9 @@ from stowplan_autoscaling.edits.remedy import (
     on_pods,
     on_templates,
 )
+from stowplan_autoscaling.loading.dumps.rebuilding import replicas_of
 from stowplan_autoscaling.loading.manifests import Manifest
 from stowplan_autoscaling.loading.owners import at, entries
-from stowplan_autoscaling.loading.rebuilding import replicas_of
 from stowplan_autoscaling.supply.pools import HOSTNAME_LABEL
 from stowplan_scheduler.names import ZONE_LABEL
 

@@ -17,9 +17,9 @@ from stowplan_autoscaling.edits.remedy import (
     in_drills,
     on_objects,
 )
+from stowplan_autoscaling.loading.dumps.rebuilding import replicas_of
 from stowplan_autoscaling.loading.manifests import Manifest
 from stowplan_autoscaling.loading.owners import at, is_selected_by
-from stowplan_autoscaling.loading.rebuilding import replicas_of
 from stowplan_autoscaling.supply.pools import HOSTNAME_LABEL
 from stowplan_scheduler.names import ZONE_LABEL
 

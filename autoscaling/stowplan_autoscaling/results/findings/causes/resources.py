@@ -11,9 +11,9 @@ from stowplan_autoscaling.edits.remedy import (
     Values,
     on_templates,
 )
-from stowplan_autoscaling.loading.limits import CLEAR_RAISE, limits_of
 from stowplan_autoscaling.loading.manifests import Manifest
 from stowplan_autoscaling.loading.owners import at, entries
+from stowplan_autoscaling.loading.queries.limits import CLEAR_RAISE, limits_of
 from stowplan_autoscaling.spec.recording import Incident
 from stowplan_scheduler.quantity import NANOS, parse_quantity
 

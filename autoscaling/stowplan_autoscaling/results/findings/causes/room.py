@@ -18,13 +18,13 @@ from stowplan_autoscaling.edits.remedy import (
     on_objects,
     on_pods,
 )
-from stowplan_autoscaling.loading.checks.known import labels_of_node
-from stowplan_autoscaling.loading.checks.pool_use import pod_of
+from stowplan_autoscaling.loading.dumps.rebuilding import replicas_of
+from stowplan_autoscaling.loading.known import labels_of_node
 from stowplan_autoscaling.loading.manifests import Manifest
 from stowplan_autoscaling.loading.owners import at, entries, template_of
 from stowplan_autoscaling.loading.pools.autoscaler_groups import pool_name_of
 from stowplan_autoscaling.loading.pools.group_objects import AUTOSCALER, AUTOSCALER_NAME, GROUP, is_fixed_group
-from stowplan_autoscaling.loading.rebuilding import replicas_of
+from stowplan_autoscaling.loading.workloads.pool_use import pod_of
 from stowplan_autoscaling.supply.pools import HOSTNAME_LABEL, ON_DEMAND
 from stowplan_scheduler.names import ZONE_LABEL
 from stowplan_scheduler.quantity import NANOS, format_quantity, parse_quantity

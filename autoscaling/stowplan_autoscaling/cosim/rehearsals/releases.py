@@ -1,0 +1,123 @@
+"""Show a cluster after ordinary releases. docs/reference/rules/monthly-cost.md has the rules."""
+
+from __future__ import annotations
+
+from collections import Counter, defaultdict
+from collections.abc import Callable, Mapping
+from typing import TYPE_CHECKING, Final
+
+from msgspec.structs import replace
+
+from stowplan_autoscaling.cosim.observers.pods import PENDING, READY, STARTING, TERMINATING
+from stowplan_autoscaling.inputs.formats.amounts import HOURS_PER_MONTH
+from stowplan_autoscaling.inputs.keys import Key
+from stowplan_autoscaling.kernel import SECOND
+from stowplan_autoscaling.loading.admission.applying import RESTARTED_AT
+from stowplan_autoscaling.results.levels import rounded
+from stowplan_autoscaling.results.releases import Reading
+from stowplan_scheduler.names import ZONE_LABEL
+
+from .next_release import CongestedError, ReleaseRehearsal
+
+if TYPE_CHECKING:
+    from stowplan_autoscaling.loading.load import LoadedSimulation
+
+_MOST_WAVES: Final = 20
+_MOST_WAITS: Final = 12
+"""A cluster whose nodes keep changing is read after this many quiet periods."""
+
+
+class StoppedError(Exception):
+    """The rehearsal was asked to stop."""
+
+
+class StalledError(Exception):
+    """The rollout of a workload does not finish. `holdup` says what its pod waits for, if that is known."""
+
+    def __init__(self, workload: str, holdup: str) -> None:
+        super().__init__(workload)
+        self.workload, self.holdup = workload, holdup
+
+
+class ReleasedCluster(ReleaseRehearsal):
+    """A cluster without load, whose node autoscaler scales down. It releases the workloads in `simulation.released`."""
+
+    def __init__(
+        self, simulation: LoadedSimulation, replicas: Mapping[str, int], quiet: float, stop: Callable[[], bool]
+    ) -> None:
+        """Start the cluster. It counts as settled once no node has come or gone for `quiet` seconds."""
+        super().__init__(simulation, replicas)
+        self._released, self._quiet, self._stop = simulation.released, int(quiet * SECOND), stop
+
+    def release_all(self, number: int, progress: Callable[[float], None]) -> None:
+        """Roll out each workload once, in the seed's order for round `number`. Raises StalledError, StoppedError."""
+        streams = self._assembly.world.streams
+        order = sorted(self._released, key=lambda name: (streams.uniform("release", f"{number} {name}"), name))
+        waves = min(_MOST_WAVES, len(order))
+        for first in range(waves):
+            wave = order[first::waves]
+            for name in wave:
+                self._release(name, number)
+            for name in wave:
+                self._finish(name)
+            progress((first + 1) / waves)
+
+    def settled(self) -> Reading:
+        """Let the node autoscaler finish, and return the cluster. Raises StoppedError."""
+        for _ in range(_MOST_WAITS):
+            nodes = set(self._server.all("Node"))
+            self._run_for(self._quiet)
+            if nodes == set(self._server.all("Node")):
+                break
+        return self._reading()
+
+    def _release(self, name: str, number: int) -> None:
+        workload = Key.parse(name)
+        template = self._server.get(workload.kind, workload.path).spec.template
+        annotations = {**template.metadata.annotations, RESTARTED_AT: f"release {number}"}
+        metadata = replace(template.metadata, annotations=annotations)
+        spec = replace(template.spec, scheduler_name=self._released[name])
+        self._holdups.pop(name, None)
+        self._set_template(workload, replace(template, metadata=metadata, spec=spec))
+
+    def _finish(self, name: str) -> None:
+        try:
+            is_complete = self._wait(Key.parse(name)).is_complete
+        except CongestedError:
+            is_complete = False
+        if not is_complete:
+            holdup = self._holdups.get(name)
+            raise StalledError(name, holdup.message if holdup else "")
+
+    def _advance(self, time: int) -> None:
+        if self._stop():
+            raise StoppedError
+        super()._advance(time)
+
+    def _run_for(self, time: int) -> None:
+        if not self._kernel.run(self._kernel.now + time, stop=self._stop):
+            raise StoppedError
+
+    def _has_terminating_pods(self, workload: Key) -> bool:
+        return self._assembly.book.workload(str(workload)).states[TERMINATING] > 0
+
+    def _reading(self) -> Reading:
+        nodes = self._server.all("Node")
+        zone_of = {name: node.metadata.labels.get(ZONE_LABEL) for name, node in nodes.items()}
+        hosts: defaultdict[str, list[str]] = defaultdict(list)
+        pending = Counter[str]()
+        for life in self._assembly.book.lives.values():
+            if life.workload is None or life.is_own:
+                continue
+            if life.state == PENDING:
+                pending[life.workload.name] += 1
+            elif life.state in {STARTING, READY} and life.workload.name in self._released:
+                hosts[life.workload.name].append(life.node)
+        replicated = sorted(name for name, own in hosts.items() if len(own) > 1)
+        return Reading(
+            nodes=len(nodes),
+            monthly_cost=rounded(self._assembly.world.recorder.hourly * HOURS_PER_MONTH),
+            on_one_node=tuple(name for name in replicated if len(set(hosts[name])) == 1),
+            in_one_zone=tuple(name for name in replicated if len({zone_of.get(node) for node in hosts[name]}) == 1),
+            pending=dict(sorted(pending.items())),
+        )

@@ -1,0 +1,1 @@
+"""Combine the runs of all candidates into one report."""

@@ -1,0 +1,209 @@
+"""Review a change before its runs, and build the comparison for one that needs none."""
+
+from __future__ import annotations
+
+from collections.abc import Mapping, Sequence
+from typing import TYPE_CHECKING
+
+import msgspec
+
+from stowplan_autoscaling.diff.exercised import is_exercised
+from stowplan_autoscaling.diff.view import diff_of, with_workloads
+from stowplan_autoscaling.experiment.comparison import (
+    SCHEMA,
+    CandidateReport,
+    ComparisonReport,
+    OriginReport,
+    Rank,
+    Ruling,
+    Status,
+    VerdictReport,
+)
+from stowplan_autoscaling.experiment.confidence.coverage import report_of
+from stowplan_autoscaling.experiment.judging.judge import static_rulings
+from stowplan_autoscaling.experiment.judging.later_cost import beside_replay, cost_rulings
+from stowplan_autoscaling.inputs.errors import InputError
+from stowplan_autoscaling.results.coverage import ChangeCoverage, Coverage
+from stowplan_autoscaling.results.report import KUBERNETES
+from stowplan_autoscaling.results.review import ObjectChange, RebuiltComparison, RehearsedRollout, Review, count_edits
+from stowplan_autoscaling.spec.errors import some_of
+from stowplan_autoscaling.spec.gaps import new_gap
+from stowplan_scheduler import __version__
+from stowplan_scheduler.timestamps import format_time
+
+if TYPE_CHECKING:
+    from stowplan_autoscaling.diff.effects import Changes
+    from stowplan_autoscaling.experiment.executors.cell import Cell
+    from stowplan_autoscaling.experiment.measuring import Measures
+    from stowplan_autoscaling.experiment.plan import Plan
+    from stowplan_autoscaling.spec.recording import Gap
+
+
+def review_of(plan: Plan, changed: Mapping[str, Changes]) -> Review | None:
+    """Return the diff and the static findings, or None unless a real cluster is changed. Raises InputError."""
+    from stowplan_autoscaling.experiment.checks.static import static_findings
+
+    candidates = [each for name, each in plan.loaded.items() if name != plan.baseline]
+    if plan.first.spec.recording is None or not candidates:
+        return None
+    findings = tuple(finding for each in candidates for finding in static_findings(plan.first, each))
+    diffs = {name: diff_of(changes.records) for name, changes in changed.items()}
+    unapplied = sum(map(count_edits, diffs.values()))
+    if len(candidates) > 1 or not candidates[0].diff:
+        return Review(diffs=diffs, findings=findings, unapplied_edits=unapplied)
+    try:
+        of_base = msgspec.json.decode(candidates[0].diff, type=tuple[ObjectChange, ...])
+    except msgspec.DecodeError as error:
+        raise InputError(plan.source, f"candidate {candidates[0].candidate}", "diff", str(error)) from None
+    diff = with_workloads(of_base, diffs[candidates[0].candidate])
+    return Review(diff=diff, findings=findings, unapplied_edits=unapplied)
+
+
+def with_rollouts(review: Review, plan: Plan, changed: Mapping[str, Changes], found: Mapping[Cell, Measures]) -> Review:
+    """Return the review with the rebuilt cluster and the next release, once all runs have shown their peaks."""
+    from stowplan_autoscaling.experiment.checks.rebuilt import may_crowd_out_jobs, rebuilt_findings
+    from stowplan_autoscaling.experiment.checks.rollout import Releases, dropped_replicas, rollout_findings
+
+    if not plan.rehearses or any(cell not in found for cell in plan.cells):
+        return review
+    releases = {
+        cell.candidate: Releases(plan.loaded[cell.candidate], found[cell].footprints or {})
+        for cell in plan.cells
+        if cell.seed == plan.seeds[0]
+    }
+    findings, slowed = list(review.findings), []
+    compared: list[RehearsedRollout] = []
+    rebuilt: list[RebuiltComparison] = []
+    for name, changes in changed.items():
+        # Pods that fail a static check would only fail again.
+        if not any(finding.candidate == name for finding in review.findings):
+            inputs = plan.first.digest, plan.loaded[name].digest, name
+            before, after = releases[plan.baseline], releases[name]
+            records = [record for record in changes.records if plan.rebuilds_for_workloads or not record.workloads]
+            may_crowd_out = plan.rebuilds_for_workloads and may_crowd_out_jobs(before, after, changes)
+            if inputs not in plan.rehearsed and all(map(is_exercised, records)) and not may_crowd_out:
+                plan.rehearsed[inputs] = rollout_findings(before, after, changes.workloads)
+            elif inputs not in plan.rehearsed:
+                plan.rehearsed[inputs] = rebuilt_findings(before, after, changes)
+            rollouts = plan.rehearsed[inputs]
+            findings += rollouts.hanging
+            slowed += [*dropped_replicas(before, after, review.diff_of(name)), *rollouts.slowed]
+            compared += rollouts.compared
+            if rollouts.rebuilt is not None:
+                runs = (
+                    [found[cell] for cell in plan.cells if cell.candidate == side] for side in (plan.baseline, name)
+                )
+                rebuilt.append(beside_replay(rollouts.rebuilt, *runs))
+    return msgspec.structs.replace(
+        review, findings=tuple(findings), slowed=tuple(slowed), rehearsed=tuple(compared), rebuilt=tuple(rebuilt)
+    )
+
+
+def rehearsal_gaps(plan: Plan, candidate: str) -> list[Gap]:
+    """Return what the rehearsal of the candidate's rollouts left out, and a gap if it was cut short."""
+    rollouts = plan.rehearsed.get((plan.first.digest, plan.loaded[candidate].digest, candidate))
+    if rollouts is None:
+        return []
+    if not rollouts.unfinished:
+        return rollouts.gaps
+    reason = f"too many pods stay Pending to rehearse the next rollout of {some_of(rollouts.unfinished, 1)}"
+    return [*rollouts.gaps, new_gap("rollout-not-rehearsed", reason, workloads=rollouts.unfinished)]
+
+
+def rulings_of(review: Review) -> list[Ruling]:
+    """Return harm for each failed check, and a side effect for each slower rollout and each later cost."""
+    side_effects = [
+        Ruling(
+            candidate=slow.candidate,
+            kind="price",
+            text=slow.message,
+            workload=slow.workload,
+            check=slow.check,
+            title=slow.title,
+            why=slow.why,
+        )
+        for slow in review.slowed
+    ]
+    return [*static_rulings(review.findings), *cost_rulings(review.rebuilt), *side_effects]
+
+
+def without_runs(
+    review: Review, gaps: Sequence[Gap], warnings: Sequence[str], *, name: str, baseline: str, candidate: str
+) -> ComparisonReport:
+    """Return the comparison of a change that the diff or the static checks have decided."""
+    diff = review.diff_of(candidate)
+    status, summary = _verdict(review, diff, gaps)
+    change = ChangeCoverage(
+        candidate=candidate, no_bearing=field_names(diff, "none", "release"), not_simulated=field_names(diff, "unknown")
+    )
+    reasons = (*(finding.message for finding in review.findings), *(gap.reason for gap in gaps))
+    ranking = Rank(candidate=baseline, status="baseline"), Rank(candidate=candidate, status=status)
+    return ComparisonReport(
+        schema=SCHEMA,
+        name=name,
+        is_complete=True,
+        start=format_time(0),
+        duration=0.0,
+        seeds=(),
+        currency="",
+        baseline=baseline,
+        verdict=VerdictReport(recommended=baseline, passes=None, summary=summary, lines=reasons, ranking=ranking),
+        goals=(),
+        metrics=(),
+        candidates=tuple(
+            CandidateReport(
+                name=each,
+                description="",
+                is_baseline=each == baseline,
+                changes=(),
+                runs=(),
+                metrics={},
+                curves=(),
+                findings=(),
+                warnings=tuple(warnings),
+            )
+            for each in (baseline, candidate)
+        ),
+        differences=(),
+        settings=(),
+        effects=(),
+        origin=OriginReport(version=__version__, kubernetes=KUBERNETES, digests={}, resamples=0, bootstrap_seed=0),
+        coverage=Coverage(change=(change,), gaps=tuple(report_of(gap, [candidate]) for gap in gaps)),
+        review=review,
+        rulings=tuple(static_rulings(review.findings)),
+    )
+
+
+def with_figures(answer: ComparisonReport, simulated: ComparisonReport) -> ComparisonReport:
+    """Return the verdict that a review gave without runs, with the figures of the runs that were made anyway."""
+    decided, covered = answer.coverage or Coverage(), simulated.coverage or Coverage()
+    elsewhere = [gap for gap in covered.gaps if not gap.candidates]
+    coverage = msgspec.structs.replace(covered, gaps=(*decided.gaps, *elsewhere))
+    return msgspec.structs.replace(
+        simulated, verdict=answer.verdict, review=answer.review, rulings=answer.rulings, coverage=coverage
+    )
+
+
+def field_names(diff: Sequence[ObjectChange], *bearings: str) -> tuple[str, ...]:
+    """Return the changed fields and the whole objects with one of the bearings, as coverage names them."""
+    names = []
+    for each in diff:
+        names += [f"{each.described}: {one.path}" for one in each.fields if one.bearing in bearings]
+        if each.bearing in bearings and all(field.bearing != each.bearing for field in each.fields):
+            names.append(each.described)
+    return tuple(names)
+
+
+def _verdict(review: Review, diff: Sequence[ObjectChange], gaps: Sequence[Gap]) -> tuple[Status, str]:
+    if review.findings:
+        workloads = list(dict.fromkeys(each.workload for each in review.findings))
+        return "worse", f"The change harms {some_of(workloads, 2)}."
+    if gaps:
+        return "not evaluated", "Not evaluated: the effect of this change on capacity is not known."
+    if not diff and review.diff is None:
+        return "no difference", "Nothing changes in the fields that a snapshot holds."
+    if not diff:
+        return "no difference", "Nothing changes."
+    if any(each.bearing == "release" for each in diff):
+        return "no difference", "No capacity setting changes. A release is assumed to need what the last one did."
+    return "no difference", "Nothing in this change affects capacity."

@@ -1,0 +1,1 @@
+"""Say how far a verdict can be trusted: backtests, coverage and assumptions."""

@@ -1,0 +1,125 @@
+"""Collect the notes of a comparison: what its verdict takes for granted, and how to replace that."""
+
+from __future__ import annotations
+
+from collections.abc import Iterator, Sequence
+from typing import TYPE_CHECKING, Final
+
+from stowplan_autoscaling.experiment.amounts import share_of
+from stowplan_autoscaling.experiment.judging.outcomes import FOOTPRINT
+from stowplan_autoscaling.inputs.keys import Key
+from stowplan_autoscaling.loading.providers.charges import other_charges
+from stowplan_autoscaling.loading.queries.placeholders import placeholders_of
+from stowplan_autoscaling.results.coverage import SERIES_MISSING
+from stowplan_autoscaling.results.notes import Note, note
+from stowplan_autoscaling.spec.errors import some_of
+from stowplan_autoscaling.spec.measures import split_metric
+from stowplan_autoscaling.spec.node_pools import BootTime
+from stowplan_autoscaling.spec.timeline import LoseNode
+from stowplan_autoscaling.text.durations import seconds
+from stowplan_autoscaling.text.terms import Term, field_advice
+
+if TYPE_CHECKING:
+    from stowplan_autoscaling.experiment.judging.ranking import Bands
+    from stowplan_autoscaling.experiment.plan import Plan
+
+_DAY: Final = 24 * 3600
+_FEWER: Final = 0.99
+_MORE: Final = 1.01
+
+
+def notes_of(plan: Plan, bands: Bands, of_changes: Sequence[Note], *, is_estimate: bool) -> tuple[Note, ...]:
+    """Return the notes, the most consequential first. `is_estimate` says that a run paid an estimated price."""
+    recording = plan.first.spec.recording
+    of_input = [note("input-warning", text, is_decisive=True) for text in recording.notes] if recording else []
+    return *of_changes, *of_input, *_general(plan, bands, is_estimate=is_estimate)
+
+
+def _general(plan: Plan, bands: Bands, *, is_estimate: bool) -> Iterator[Note]:
+    spec = plan.first.spec
+    yield from _unpaid_savings(plan, bands)
+    if is_estimate:
+        yield note("prices", "prices are estimates", remedy=f"use your own with {Term.PRICES}")
+    if spec.recording is not None and (charges := other_charges(plan.first.objects)):
+        yield note("other-charges", f"the cost is that of the nodes alone, without {' or '.join(charges)}")
+    if (frozen := plan.first.frozen) and frozen.is_notable:
+        shares = f"{frozen.cpu_share:.1%} of CPU requests and {frozen.memory_share:.1%} of memory requests"
+        yield note("frozen", f"{shares} are frozen: they keep their replicas in every run", "the warning says why")
+    placeholders = {name for each in plan.loaded.values() for name in placeholders_of(each)}
+    if shrunk := _shrunk_without_load(plan, bands, placeholders):
+        no_load = f"no load is modelled for {some_of(shrunk)}, so fewer replicas show no harm"
+        yield note("no-load", no_load, remedy=field_advice("add it to spec.demand"))
+    if spec.recording is not None:
+        yield from _spot_rate(plan, bands)
+        yield from _boot_time(plan, bands)
+        for text in spec.recording.warnings:
+            # A Simulation's file stores its warnings without codes.
+            yield note("missing-series" if text.startswith(SERIES_MISSING) else "history-warning", text)
+        yield from (note("usual", text) for text in spec.recording.assumptions)
+    if plan.first.has_prices and spec.duration < _DAY * 1e9:
+        extrapolated = f"monthly costs are extrapolated from {seconds(spec.duration / 1e9)}"
+        yield note("usual", extrapolated, remedy="simulate a whole day to check them")
+    if placeholders:
+        yield note(
+            "placeholders", f"placeholder pods count neither as waiting nor as down: {some_of(sorted(placeholders))}"
+        )
+
+
+def _spot_rate(plan: Plan, bands: Bands) -> Iterator[Note]:
+    """Yield the rate of interruptions that `plan` has chosen, if any candidate pays for spot."""
+    spec, timeline = plan.first.spec, plan.first.timeline
+    if any("spotShare" in own and own["spotShare"].median for own in bands.values()):
+        is_recorded = any(isinstance(each, LoseNode) and each.spot for each in timeline.changes)
+        yield note(
+            "spot-rate",
+            f"spot nodes{f' beyond the recorded {timeline.spot_nodes}' * bool(timeline.spot_nodes)} are interrupted "
+            f"{spec.provider.spot.interruptions_per_hour:.2g} times per node-hour, "
+            f"{'as in the window' if is_recorded else 'an assumed rate'}",
+            remedy=field_advice("set spec.provider.spot.interruptionsPerHour"),
+        )
+
+
+def _boot_time(plan: Plan, bands: Bands) -> Iterator[Note]:
+    """Yield the default boot time of a node, if the cluster showed no other and a run launched one."""
+    boot = plan.first.spec.provider.boot
+    launches = any("nodesStarted" in metrics and metrics["nodesStarted"].median for metrics in bands.values())
+    if launches and boot == BootTime():
+        yield note(
+            "boot-time",
+            f"a new node is assumed to register {seconds(boot.median / 1e9)} after its launch, because too few "
+            "scale-ups show the real time. If it takes longer, so do the waits",
+            remedy=field_advice("set spec.provider.boot.median"),
+        )
+
+
+def _unpaid_savings(plan: Plan, bands: Bands) -> Iterator[Note]:
+    """Where fewer replicas run on the same nodes: whether they free any room, and why the cost stays."""
+
+    def ratio(name: str, metric: str) -> float:
+        before, after = bands[plan.baseline].get(metric), bands[name].get(metric)
+        return after.median / before.median if before and after and before.median else 1.0
+
+    fewer = [name for name in bands if ratio(name, FOOTPRINT) < _FEWER <= ratio(name, "nodeHours") <= _MORE]
+    for name in fewer:
+        more = [
+            f"{share_of(ratio(name, metric) - 1)} more {resource}"
+            for resource, metric in (("CPU", "requested.cpu"), ("memory", "requested.memory"))
+            if ratio(name, metric) > _MORE
+        ]
+        if more:
+            yield note("requests", f"candidate {name} has fewer replicas but requests {' and '.join(more)} in total")
+    if plan.first.has_prices and any(not plan.loaded[name].pools for name in fewer):
+        yield note("fixed-nodes", "no node autoscaler is simulated, so fewer replicas do not lower the cost")
+
+
+def _shrunk_without_load(plan: Plan, bands: Bands, placeholders: set[str]) -> list[str]:
+    """Workloads that a candidate runs with fewer replicas, and that no demand would show to be too few."""
+    targets = {str(entry.target) for entry in plan.first.spec.demand if entry.target is not None}
+    known = {Key.parse(name).path for name in targets | placeholders}
+    found = []
+    for metric, before in bands[plan.baseline].items():
+        family, member = split_metric(metric)
+        if family == "replicaHours" and member and "/".join(member.split("/")[-2:]) not in known:
+            if any(metric in own and own[metric].median < _FEWER * before.median for own in bands.values()):
+                found.append(member)
+    return found

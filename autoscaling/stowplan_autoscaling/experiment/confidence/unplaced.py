@@ -1,0 +1,106 @@
+"""Find the workloads that a change leaves without a simulated node, where the provider may create one."""
+
+from __future__ import annotations
+
+from collections.abc import Iterable, Iterator, Mapping
+from dataclasses import replace
+from typing import TYPE_CHECKING, Final
+
+from msgspec.structs import asdict
+
+from stowplan_autoscaling.experiment.comparison import Finding
+from stowplan_autoscaling.experiment.today.quoting import with_quotes
+from stowplan_autoscaling.loading.providers.possible_nodes import may_get_new_node
+from stowplan_autoscaling.results.findings import sentence
+from stowplan_autoscaling.results.findings.causes.traits import Trait
+from stowplan_autoscaling.results.findings.wording import has_trait
+from stowplan_autoscaling.results.survey import read_symptoms
+from stowplan_autoscaling.spec.gaps import SupplyGap, caused_by, new_gap, unplaced_gap
+from stowplan_autoscaling.spec.recording import Gap
+
+if TYPE_CHECKING:
+    from stowplan_autoscaling.diff.effects import Changes
+    from stowplan_autoscaling.experiment.executors.cell import Cell
+    from stowplan_autoscaling.experiment.measuring import Measures
+    from stowplan_autoscaling.experiment.plan import Plan
+    from stowplan_autoscaling.supply.pools import Pool
+
+_PROVIDERS: Final = ("nodes-on-demand", "autopilot", "compute-class", "node-missing", "scale-up-fails")
+_OF_SUPPLY: Final = ("NodePool", "NodeOverlay", "CapacityBuffer", "Autoscaler")
+"""Only a node autoscaler acts on a change of these kinds."""
+_NOTABLE_HOURS: Final = 0.1
+"""A pool has grown if it has this many more node-hours."""
+
+
+def unplaced_gaps(plan: Plan, candidate: str, change: Changes, runs: Mapping[Cell, Measures]) -> Iterator[Gap]:
+    """Yield a gap that names these workloads. What their Pending pods cause in a run is no harm."""
+    yield from _growth_gaps(plan, candidate, change, runs)
+    providers = [gap for gap in plan.loaded[candidate].gaps if gap.code in _PROVIDERS]
+    if not providers:
+        return
+    before, after = (
+        _pending(run for cell, run in runs.items() if cell.candidate == name) for name in (plan.baseline, candidate)
+    )
+    unplaced = (after - before.difference(change.workloads)) | _misfits(plan.whole, candidate)
+    loaded = plan.loaded[candidate]
+    unplaced = {name for name in unplaced if may_get_new_node(loaded.objects, name)}
+    for provider in providers:
+        if names := sorted(unplaced.intersection(provider.workloads or unplaced)):
+            unplaced.difference_update(names)
+            yield unplaced_gap(names, provider)
+
+
+def _growth_gaps(plan: Plan, candidate: str, change: Changes, runs: Mapping[Cell, Measures]) -> Iterator[Gap]:
+    """Yield a gap for each fault of the supply, if the change needs the broken pool or autoscaler to act."""
+    loaded, today = plan.loaded[candidate], {pool.name: pool for pool in plan.first.pools}
+
+    def hours(name: str, pool: Pool) -> float:
+        own = (run.values.get(f"nodeHours.{pool.name}", 0.0) for cell, run in runs.items() if cell.candidate == name)
+        return max(own, default=0.0)
+
+    def needs_node(pool: Pool) -> bool:
+        old = today.get(pool.name)
+        if _least_nodes(pool) > max(len(pool.given), _least_nodes(old) if old else 0):
+            return True
+        if old is not None and pool.drifted - old.drifted:
+            return True
+        return hours(candidate, pool) > hours(plan.baseline, pool) + _NOTABLE_HOURS
+
+    edits_supply = any(record.use.is_simulated and record.target.kind in _OF_SUPPLY for record in change.records)
+    for fault in loaded.supply_faults:
+        if any(needs_node(pool) for pool in loaded.pools if pool.name in fault.pools):
+            reason = f"the change needs new nodes, and {fault.clause}"
+        elif fault.stops_autoscaler and edits_supply:
+            reason = f"nothing would carry out the change, since {fault.clause}"
+        else:
+            continue
+        yield caused_by(fault.subject, new_gap("scale-up-fails", reason, remedy=fault.remedy, bears_on="Always"))
+
+
+def _least_nodes(pool: Pool) -> int:
+    return max(pool.spec.min, pool.replicas or 0)
+
+
+def fault_behind(gap: Gap, plan: Plan) -> Finding | None:
+    """Return the finding about today that a gap gives as its cause, if that is a broken pool or autoscaler."""
+    if not isinstance(gap, SupplyGap):
+        return None
+    for symptom in read_symptoms(plan.whole.source):
+        if gap.subject in symptom.objects:
+            return with_quotes([Finding(**asdict(symptom), text=sentence(symptom), seeds=plan.seeds)], plan)[0]
+    return None
+
+
+def _pending(runs: Iterable[Measures]) -> set[str]:
+    findings = (finding for run in runs for finding in run.finding_details or ())
+    return {name for finding in findings if has_trait(finding, Trait.LACKS_NODE) for name in finding.objects}
+
+
+def _misfits(plan: Plan, candidate: str) -> set[str]:
+    """Return the workloads that pass the static checks only thanks to the provider. They may have no pod in a run."""
+    from stowplan_autoscaling.experiment.checks.static import static_findings
+
+    before, after = plan.first, plan.loaded[candidate]
+    without_provider = static_findings(replace(before, gaps=()), replace(after, gaps=()))
+    failed = static_findings(before, after) if without_provider else []
+    return {finding.workload for finding in without_provider if finding not in failed}

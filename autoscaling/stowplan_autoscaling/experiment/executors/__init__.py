@@ -1,0 +1,1 @@
+"""Run each candidate with each seed, in local processes or on Dask."""

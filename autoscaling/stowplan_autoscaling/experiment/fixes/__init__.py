@@ -1,0 +1,1 @@
+"""Try the fixes that an answer offers, and store those that work."""

@@ -1,0 +1,1 @@
+"""Turn the tables of one finished run into the numbers that it is compared by."""

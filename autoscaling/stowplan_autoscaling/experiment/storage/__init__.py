@@ -1,0 +1,1 @@
+"""Write a comparison to its results directory."""

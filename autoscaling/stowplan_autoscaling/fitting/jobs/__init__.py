@@ -1,0 +1,1 @@
+"""Fit Jobs and the other pods that run once."""

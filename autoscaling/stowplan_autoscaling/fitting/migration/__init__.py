@@ -1,0 +1,1 @@
+"""Write the move from node groups to Karpenter."""

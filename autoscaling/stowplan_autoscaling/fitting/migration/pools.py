@@ -1,0 +1,153 @@
+"""Writes the NodePool and the node class that replace a node group, and finds the selectors that they cannot meet."""
+
+from __future__ import annotations
+
+import json
+import re
+from collections.abc import Iterator, Mapping, Sequence
+from copy import deepcopy
+from typing import TYPE_CHECKING, Final
+
+from stowplan_autoscaling.ecosystem.clouds import CLOUDS, cloud_named, cloud_of
+from stowplan_autoscaling.ecosystem.clouds.other import UNKNOWN
+from stowplan_autoscaling.ecosystem.clouds.records import KarpenterProvider
+from stowplan_autoscaling.fitting.snapshot import Object, amount_of, dig
+from stowplan_autoscaling.inputs.errors import InputError
+from stowplan_autoscaling.loading.known import labels_of_node
+from stowplan_autoscaling.loading.owners import at
+from stowplan_autoscaling.loading.pools.autoscaler_groups import shared_taints
+from stowplan_autoscaling.loading.pools.members import offering_of
+from stowplan_autoscaling.loading.workloads.pool_use import pod_of
+from stowplan_autoscaling.prices import hardware
+from stowplan_autoscaling.supply.karpenter.labels import WELL_KNOWN, normalized
+from stowplan_autoscaling.supply.pools import (
+    ARCH_LABEL,
+    CAPACITY_TYPE_LABEL,
+    INSTANCE_TYPE_LABEL,
+    KARPENTER_POOL_LABEL,
+    OS_LABEL,
+)
+from stowplan_scheduler.names import ZONE_LABEL
+from stowplan_scheduler.selectors import NodeQuery
+
+if TYPE_CHECKING:
+    from stowplan_autoscaling.loading.manifests import Manifest
+    from stowplan_autoscaling.supply.pools import Pool
+
+_OF_DRIVERS: Final = re.compile(r"topology\.[^/]*(csi\.[^/]*|gke\.io|k8s\.aws)/")
+_RESERVED: Final = re.compile(r"kubernetes\.io/hostname$|([^/]*\.)?(karpenter\.[^/]*|stowplan\.io)/")
+_OF_USERS: Final = ("node.kubernetes.io/", "node-restriction.kubernetes.io/", "kops.k8s.io/")
+_OF_PLATFORMS: Final = re.compile(
+    r"([^/]*\.)?(kubernetes\.io|k8s\.io|amazonaws\.com|eksctl\.io|google\.com|gke\.io|azure\.com|k8s\.aws)/"
+)
+"""A NodePool keeps these labels only if pods select them."""
+
+
+def _is_automatic(label: str) -> bool:
+    """Return whether Karpenter, the kubelet or a driver gives each new node this label."""
+    return normalized(label) in WELL_KNOWN or bool(_OF_DRIVERS.match(label))
+
+
+def _words(spec: Object) -> set[str]:
+    """Return the label keys and values by which a pod chooses nodes, among other words."""
+    parts = [spec.get(name) for name in ("nodeSelector", "affinity", "topologySpreadConstraints")]
+    return set(json.dumps(parts, default=str).split('"'))
+
+
+def _provider_of(group: str, node: Manifest) -> KarpenterProvider:
+    """Return Karpenter's provider for the cloud of a node. Raises InputError if none is known."""
+    labels = labels_of_node(node)
+    cloud = cloud_of(labels, str(dig(node.value, "spec", "providerID")))
+    if cloud is UNKNOWN:
+        cloud = cloud_named(hardware.cloud_of(labels.get(INSTANCE_TYPE_LABEL, "")))
+    if cloud.karpenter is None:
+        known = ", ".join(other.title for other in CLOUDS if other.karpenter)
+        message = f"node group {group} runs on {cloud.title}; Karpenter's providers are known only for {known}"
+        raise InputError("--migrate", "", "", message)
+    return cloud.karpenter
+
+
+class MigratedPool:
+    """The replacement of one node group. `pod_specs` has the pod spec of each workload."""
+
+    def __init__(self, name: str, nodes: Sequence[Manifest], pod_specs: Mapping[str, Object]) -> None:
+        self.name = name
+        self.nodes = nodes
+        self.members = members = [labels_of_node(each) for each in nodes]
+        self.provider = _provider_of(name, nodes[0])
+        selected = set().union(*map(_words, pod_specs.values()))
+        self._labels = {
+            key: value
+            for key, value in sorted(members[0].items())
+            if all(each.get(key) == value for each in members)
+            if self.provider.allows(key) and not _is_automatic(key) and not _RESERVED.match(key)
+            if key in selected or key.startswith(_OF_USERS) or not _OF_PLATFORMS.match(key)
+        }
+        types = filter(None, (each.get(INSTANCE_TYPE_LABEL) for each in members))
+        is_special = any(each in selected or self.provider.local_disks.fullmatch(each) for each in types)
+        self.keeps_types = is_special or any(map(_has_devices, nodes))
+
+    def labels_after(self, member: Mapping[str, str]) -> dict[str, str]:
+        """Return the labels of the node that Karpenter would launch in the place of a member."""
+        own = {KARPENTER_POOL_LABEL: self.name, CAPACITY_TYPE_LABEL: offering_of(member).capacity_type}
+        return {key: value for key, value in member.items() if _is_automatic(key)} | self._labels | own
+
+    def node_class(self) -> Object:
+        """Return a node class with the group's operating system and its largest disk."""
+        provider = self.provider
+        image = str(dig(self.nodes[0].value, "status", "nodeInfo", "osImage"))
+        return {
+            "apiVersion": f"{provider.node_class.group}/{provider.node_class.versions[0]}",
+            "kind": provider.node_class.name,
+            "metadata": {"name": self.name},
+            "spec": provider.class_spec(image, self._largest("ephemeral-storage") / 2**30),
+        }
+
+    def node_pool(self, class_name: str, pools: Sequence[Pool]) -> Object:
+        """Return the NodePool. `pools` are the Cluster Autoscaler's, which know the group's zones and maximum size."""
+        members, provider = self.members, self.provider
+        own = [pool.spec for pool in pools if any(each.name in pool.given for each in self.nodes)]
+        wanted = {key: [each.get(key) for each in members] for key in (ARCH_LABEL, OS_LABEL, ZONE_LABEL)}
+        wanted[ZONE_LABEL] += [zone for each in own for zone in each.zones]
+        wanted[CAPACITY_TYPE_LABEL] = [offering_of(each).capacity_type for each in members]
+        if self.keeps_types:
+            wanted[INSTANCE_TYPE_LABEL] = [each.get(INSTANCE_TYPE_LABEL) for each in members]
+        requirements = [
+            {"key": key, "operator": "In", "values": sorted(set(filter(None, values)))}
+            for key, values in wanted.items()
+            if any(values)
+        ]
+        if not self.keeps_types:
+            requirements += deepcopy(provider.general_purpose)
+        spec: Object = {
+            "nodeClassRef": {"group": provider.node_class.group, "kind": provider.node_class.name, "name": class_name},
+            "requirements": requirements,
+        }
+        if taints := shared_taints(self.nodes):
+            spec["taints"] = [{key: text for key, text in each.model_dump().items() if text} for each in taints]
+        pool: Object = {
+            "template": ({"metadata": {"labels": self._labels}} if self._labels else {}) | {"spec": spec},
+            "disruption": {"consolidationPolicy": "WhenEmptyOrUnderutilized", "consolidateAfter": "1m"},
+        }
+        if own and all(each.max is not None for each in own):
+            pool["limits"] = {"cpu": int(self._largest("cpu")) * sum(each.max or 0 for each in own)}
+        return {"apiVersion": "karpenter.sh/v1", "kind": "NodePool", "metadata": {"name": self.name}, "spec": pool}
+
+    def _largest(self, resource: str) -> float:
+        return max(amount_of(dig(each.value, "status", "capacity", resource)) for each in self.nodes)
+
+
+def _has_devices(node: Manifest) -> bool:
+    return any("/gpu" in name or "neuron" in name or "/tpu" in name for name in at(node.value, "status", "capacity"))
+
+
+def lost_selectors(pools: Sequence[MigratedPool], pod_specs: Mapping[str, Object]) -> Iterator[tuple[str, str]]:
+    """Yield each workload that selects nodes of the groups and none of the NodePools, with each label that it lacks."""
+    nodes = [(member, pool.labels_after(member)) for pool in pools for member in pool.members]
+    for workload, spec in pod_specs.items():
+        pod = pod_of({}, spec).spec
+        query = NodeQuery.of(pod.node_selector or {}, pod.affinity.node_affinity if pod.affinity else None)
+        if not any(query.matches(after, "") for _, after in nodes):
+            lost = {key for before, after in nodes if query.matches(before, "") for key in before.keys() - after.keys()}
+            named = _words({"nodeSelector": pod.node_selector, "affinity": at(spec, "affinity", "nodeAffinity")})
+            yield from ((workload, key) for key in sorted(lost & named))

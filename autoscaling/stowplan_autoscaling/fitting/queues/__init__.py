@@ -1,0 +1,1 @@
+"""Fit message queues and their workers."""

@@ -1,0 +1,1 @@
+"""Fit the CPU and memory that long-running workloads use."""

@@ -1,0 +1,1 @@
+"""Open files, and read or write YAML, JSON and CSV."""

@@ -1,0 +1,49 @@
+"""Find the running workloads whose next pods get other requests or limits, because a LimitRange changes."""
+
+from __future__ import annotations
+
+from collections import defaultdict
+from collections.abc import Iterator, Sequence
+from typing import Final, NamedTuple
+
+from stowplan_autoscaling.cluster.admission import Admission
+from stowplan_autoscaling.cluster.admission.limit_range import apply_defaults
+from stowplan_autoscaling.cluster.objects.quota import LimitRange
+from stowplan_autoscaling.cluster.pods import ClusterPod
+from stowplan_autoscaling.loading.manifests import Manifest
+from stowplan_autoscaling.loading.typed import typed_object
+from stowplan_scheduler.defaulting import default_pod
+from stowplan_scheduler.objects import PodSpec
+
+_RESTARTABLE: Final = ("Deployment", "StatefulSet", "DaemonSet")
+
+
+class Readmitted(NamedTuple):
+    """What admission makes of a workload's next pod without the change, and with it."""
+
+    workload: str
+    old: PodSpec
+    new: PodSpec
+
+
+def readmitted(before: Sequence[Manifest], after: Sequence[Manifest]) -> Iterator[Readmitted]:
+    """Yield the dumped workloads of `after` whose pods get other defaults than from the LimitRanges of `before`."""
+    old, new = _limit_ranges(before), _limit_ranges(after)
+    for workload in after:
+        namespace = workload.namespace
+        if workload.dumped and workload.kind in _RESTARTABLE and old[namespace] != new[namespace]:
+            template = typed_object(workload).spec.template
+            spec = default_pod(ClusterPod(metadata=template.metadata, spec=template.spec)).spec
+            (was, _), (now, _) = apply_defaults(spec, old[namespace]), apply_defaults(spec, new[namespace])
+            if was != now:
+                yield Readmitted(workload.described, was, now)
+
+
+def _limit_ranges(objects: Sequence[Manifest]) -> defaultdict[str, list[LimitRange]]:
+    """Return the LimitRanges by namespace, as admission has them."""
+    found = defaultdict(list)
+    for manifest in sorted(
+        (manifest for manifest in objects if manifest.kind == "LimitRange"), key=lambda one: one.name
+    ):
+        found[manifest.namespace].append(Admission().default(typed_object(manifest)))
+    return found

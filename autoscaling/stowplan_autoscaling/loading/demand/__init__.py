@@ -1,0 +1,1 @@
+"""Read the load, the timeline and the recording that a Simulation names."""

@@ -1,0 +1,1 @@
+"""Questions that later layers ask of a loaded Simulation."""

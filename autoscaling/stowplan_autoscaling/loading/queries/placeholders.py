@@ -1,0 +1,61 @@
+"""Placeholder workloads: pods that only hold room for others, and are meant to be preempted and to wait."""
+
+from __future__ import annotations
+
+import re
+from typing import TYPE_CHECKING, Any, Final
+
+from stowplan_autoscaling.inputs.keys import JOBS, REPLICATED
+from stowplan_autoscaling.loading.owners import at, template_of
+
+from .job_groups import placeholder_groups
+
+if TYPE_CHECKING:
+    from stowplan_autoscaling.loading.load import LoadedSimulation
+    from stowplan_autoscaling.loading.manifests import Manifest
+
+PLACEHOLDER: Final = "stowplan.io/placeholder"
+_PAUSE_IMAGE: Final = re.compile(r"(mirrored-)?pause(-(amd64|arm|arm64|ppc64le|s390x))?([:@].*)?")
+
+
+def placeholders_of(loaded: LoadedSimulation) -> frozenset[str]:
+    """As the tables name them: "Deployment kube-system/overprovisioning".
+
+    A placeholder has the annotation, or runs the pause image below the default priority. In a Simulation that states
+    its own demand, so does a service without load at a negative priority. A missing history shows nothing.
+    """
+    classes = loaded.of("PriorityClass")
+    values = {each.name: each.value.get("value") or 0 for each in classes}
+    default = min((values[each.name] for each in classes if each.value.get("globalDefault")), default=0)
+    with_load = {str(entry.target) for entry in loaded.spec.demand if entry.target is not None}
+    is_made_up = not any(node.dumped for node in loaded.of("Node"))
+    states_demand = loaded.spec.recording is None and (bool(with_load) or is_made_up)
+    found = placeholder_groups(loaded)
+    for manifest in loaded.of(*REPLICATED, *JOBS):
+        pod = _pod_spec(manifest)
+        priority = values.get(pod.get("priorityClassName", ""), pod.get("priority") or default)
+        is_idle = states_demand and manifest.kind in REPLICATED and manifest.described not in with_load
+        if _is_annotated(manifest) or (is_idle and priority < 0) or (_only_pauses(pod) and priority < default):
+            found.add(manifest.described)
+    return frozenset(found)
+
+
+def _is_annotated(manifest: Manifest) -> bool:
+    places = manifest.value, template_of(manifest)
+    return any(at(place, "metadata", "annotations").get(PLACEHOLDER) == "true" for place in places)
+
+
+def _pod_spec(manifest: Manifest) -> dict[str, Any]:
+    value = manifest.value
+    for step in ("spec", "jobTemplate") * (manifest.kind == "CronJob") + ("spec", "template", "spec"):
+        value = value.get(step) or {}
+    return value
+
+
+def is_pause_image(image: str) -> bool:
+    """Return whether an image is Kubernetes' pause image, from any registry."""
+    return _PAUSE_IMAGE.fullmatch(image.rpartition("/")[2]) is not None
+
+
+def _only_pauses(pod: dict[str, Any]) -> bool:
+    return all(is_pause_image(str(container.get("image"))) for container in pod.get("containers") or ())

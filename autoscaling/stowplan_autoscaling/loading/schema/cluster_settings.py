@@ -1,0 +1,94 @@
+"""Objects that configure a cluster and are not simulated: a few ConfigMaps, and Cluster API's node groups."""
+
+from __future__ import annotations
+
+from collections.abc import Mapping
+from typing import Any, Final
+
+import msgspec
+
+from stowplan_autoscaling.inputs import config_maps
+from stowplan_autoscaling.inputs.managed_schedulers import provider_of
+from stowplan_autoscaling.spec.gaps import Notices, new_gap
+from stowplan_autoscaling.spec.recording import BearsOn
+from stowplan_autoscaling.text.one_line import one_line
+
+from .kinds import Role, is_event, kind_of
+
+_DECISIVE: Final = frozenset(
+    {
+        "daemonsets",
+        "deployments",
+        "horizontalpodautoscalers",
+        "limitranges",
+        "nodepools",
+        "nodes",
+        "persistentvolumeclaims",
+        "persistentvolumes",
+        "poddisruptionbudgets",
+        "pods",
+        "priorityclasses",
+        "resourcequotas",
+        "rollouts",
+        "scaledobjects",
+        "statefulsets",
+        "verticalpodautoscalers",
+    }
+)
+"""Resources whose absence can hide harm."""
+
+
+class ClusterSettings:
+    """Collects them while objects are read. `machine_groups`: kind and metadata of each."""
+
+    def __init__(self) -> None:
+        self._data: dict[str, dict[str, str]] = {}
+        self.machine_groups: list[tuple[str, dict[str, Any]]] = []
+
+    def take(self, value: dict[str, Any], kind: str, version: str) -> bool:
+        """Keeps the object if it is one of them."""
+        if is_event({"kind": kind, "apiVersion": version}):
+            return True
+        meta = value.get("metadata")
+        if not isinstance(meta, dict) or not isinstance(meta.get("name"), str):
+            return False
+        if kind == "ConfigMap" and meta["name"] in config_maps.NAMES and isinstance(data := value.get("data"), dict):
+            self._data[meta["name"]] = {key: text for key, text in data.items() if isinstance(text, str)}
+            return True
+        if provider_of({"kind": kind, "apiVersion": version}):
+            # `running_schedulers` reads it.
+            return True
+        if (row := kind_of(kind, version)) and row.role is Role.SETTING and version.startswith(f"{row.group}/"):
+            self.machine_groups.append((kind, meta))
+            return True
+        return row is not None and row.role in {Role.WEBHOOK, Role.ADMISSION}
+
+    def data(self, name: str) -> dict[str, str]:
+        """Return the data of a ConfigMap, which is empty if the ConfigMap is absent."""
+        return self._data.get(name, {})
+
+    def report(self, notices: Notices) -> None:
+        """Report the kinds that the snapshot is known to lack."""
+        if forbidden := self.data(config_maps.SNAPSHOT).get(config_maps.FORBIDDEN):
+            listed = forbidden.replace(",", ", ")
+            reason = (
+                f"the snapshot lacks {listed}, because RBAC forbade listing them: the run does not see these objects"
+            )
+            notices.gap(new_gap("kind-forbidden", reason, bears_on=_bearing(*forbidden.split(","))))
+        if missing := self.data(config_maps.SNAPSHOT).get(config_maps.MISSING_EVENTS):
+            notices.warn(one_line(missing))
+        for resource, answer in unlisted_in(self.data(config_maps.SNAPSHOT)).items():
+            reason = f"the snapshot lacks {resource}, because the API server failed to list them ({answer})"
+            notices.gap(new_gap("kind-unlisted", reason, bears_on=_bearing(resource)))
+
+
+def _bearing(*missing: str) -> BearsOn:
+    return "Any" if any(resource.partition(".")[0] in _DECISIVE for resource in missing) else "Nothing"
+
+
+def unlisted_in(data: Mapping[str, str]) -> dict[str, str]:
+    """Return the API server's errors by resource, from the data of a snapshot's own ConfigMap."""
+    try:
+        return msgspec.json.decode(data.get(config_maps.UNLISTED, "{}"), type=dict[str, str])
+    except msgspec.DecodeError:
+        return {}

@@ -1,0 +1,96 @@
+"""Find who manages an object of a cluster: Helm, Flux, Argo CD or an operator."""
+
+from __future__ import annotations
+
+from collections.abc import Iterator, Mapping
+from typing import Any, Final, NamedTuple
+
+from stowplan_autoscaling.ecosystem.controllers import Controller, controller_behind
+from stowplan_autoscaling.loading.owners import at, entries
+from stowplan_autoscaling.loading.schema.kinds import kind_of
+
+HELM: Final = ("helm.sh", "Helm release")
+HELM_RELEASE: Final = ("helm.toolkit.fluxcd.io", "HelmRelease")
+KUSTOMIZATION: Final = ("kustomize.toolkit.fluxcd.io", "Kustomization")
+APPLICATION: Final = ("argoproj.io", "Application")
+_ADD_ON: Final = ("addonmanager.kubernetes.io/mode", "Reconcile")
+
+
+class Manager(NamedTuple):
+    """What creates and updates an object. `namespace` is empty where the object does not tell it."""
+
+    group: str
+    kind: str
+    namespace: str
+    name: str
+
+
+def managers_of(value: Mapping[str, Any]) -> Iterator[Manager]:
+    """Yield those that an object's owner references, labels and annotations name. Flux comes before Helm."""
+    metadata = at(value, "metadata")
+    labels, annotations = at(metadata, "labels"), at(metadata, "annotations")
+    namespace = metadata.get("namespace") or "default"
+    for owner in entries(metadata, "ownerReferences"):
+        group = str(owner.get("apiVersion")).rpartition("/")[0]
+        yield Manager(group, str(owner.get("kind")), namespace, str(owner.get("name")))
+    for group, kind in (HELM_RELEASE, KUSTOMIZATION):
+        if name := labels.get(f"{group}/name"):
+            yield Manager(group, kind, labels.get(f"{group}/namespace") or namespace, name)
+
+    instance = labels.get("app.kubernetes.io/instance")
+    if release := annotations.get("meta.helm.sh/release-name"):
+        yield Manager(*HELM, annotations.get("meta.helm.sh/release-namespace") or namespace, release)
+    elif "Helm" in {labels.get("app.kubernetes.io/managed-by"), labels.get("heritage")}:
+        # Argo CD runs `helm template`, which leaves only the labels that the chart sets.
+        yield Manager(*HELM, namespace, instance or labels.get("release") or metadata["name"])
+
+    tracked = str(annotations.get("argocd.argoproj.io/tracking-id") or "").partition(":")[0]
+    if application := tracked or labels.get("argocd.argoproj.io/instance") or instance:
+        # An Application outside Argo CD's own namespace is tracked as namespace_name.
+        its_namespace, _, name = str(application).rpartition("_")
+        yield Manager(*APPLICATION, its_namespace, name)
+
+
+def reconciler_of(value: Mapping[str, Any]) -> str:
+    """Return the name of the owner that would undo an edit of an object, or "" if it has none."""
+    if owner := _custom_owner(value):
+        # The reference does not say whether the owner has a namespace.
+        return f"{owner.get('kind')} {owner.get('name')}"
+    return "the provider's add-on manager" if _ADD_ON in at(value, "metadata", "labels").items() else ""
+
+
+def controller_of(value: Mapping[str, Any]) -> Controller | None:
+    """Return the controller that has made an object, if users change it elsewhere than in its owner."""
+    owner = _custom_owner(value)
+    return controller_behind(str(owner.get("apiVersion")), str(owner.get("kind")))
+
+
+def original_name(value: Mapping[str, Any]) -> str:
+    """Return the name of the object of which a controller has made this copy, or "" if it is none."""
+    controller, name = controller_of(value), str(at(value, "metadata").get("name"))
+    if controller is None or not controller.copy_suffix or not name.endswith(controller.copy_suffix):
+        return ""
+    return name.removesuffix(controller.copy_suffix)
+
+
+def place_to_edit(value: Mapping[str, Any]) -> str:
+    """Return the object through which users change one that an owner reconciles, or "" if they edit it directly."""
+    if original := original_name(value):
+        return f"{value['kind']} {original}"
+    controller, labels = controller_of(value), at(value, "metadata", "labels")
+    if controller is None or not controller.source_of_owner:
+        return reconciler_of(value)
+    for source in controller.sources:
+        if name := labels.get(source.label):
+            return f"{source.kind} {name}"
+    return f"{controller.source_of_owner} {reconciler_of(value)}"
+
+
+def _custom_owner(value: Mapping[str, Any]) -> Mapping[str, Any]:
+    """Return the reference to an owner of a kind that is not simulated, its controller first, or an empty one."""
+    owners = entries(at(value, "metadata"), "ownerReferences")
+    for owner in sorted(owners, key=lambda owner: not owner.get("controller")):
+        kind, api_version = str(owner.get("kind")), str(owner.get("apiVersion"))
+        if "." in api_version and kind_of(kind, api_version) is None:
+            return owner
+    return {}

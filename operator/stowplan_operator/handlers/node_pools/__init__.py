@@ -1,0 +1,1 @@
+"""Run the NodePools, and report their status and metrics."""

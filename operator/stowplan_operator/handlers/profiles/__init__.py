@@ -1,0 +1,1 @@
+"""Choose the specification of each SchedulerProfile that runs, and build its status."""

@@ -1,0 +1,1 @@
+"""Run the groups of workers, as child processes or as Deployments."""

@@ -1,0 +1,1 @@
+"""Read a proposed change: -f, --base, --set and --patch."""

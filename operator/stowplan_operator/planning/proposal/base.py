@@ -1,0 +1,108 @@
+"""Apply the difference between two versions of a manifest to the cluster's object.
+
+This is the three-way merge of `plan --base`. Where the cluster has drifted from the base, the drift stays.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Iterable
+from copy import deepcopy
+from itertools import chain
+from typing import Any, Final
+
+from stowplan_autoscaling.edits.edit import Identity
+from stowplan_autoscaling.fitting.snapshot import Object, dig
+from stowplan_autoscaling.inputs.config_maps import NAMES
+from stowplan_autoscaling.inputs.leaves import by_name
+from stowplan_autoscaling.inputs.replica_bounds import SCALER_GROUPS
+from stowplan_autoscaling.inputs.shapes import WITHHELD
+from stowplan_autoscaling.loading.owners import put, template_in
+from stowplan_autoscaling.loading.schema.kinds import Role, kind_of
+from stowplan_autoscaling.spec.errors import some_of
+
+from .manifest_files import Files
+from .renames import scales
+
+_WHOLE: Final = frozenset({"Job", "Pod", "Node"})
+"""The API server adds fields to these kinds that no manifest may have."""
+_SHARED_MAPS: Final = frozenset({"labels", "annotations", WITHHELD})
+"""In these maps, the other entries stay when a manifest drops all of its own."""
+
+
+def rebased(files: Files, base: Iterable[Object], cluster: Iterable[Object], warnings: list[str]) -> Files:
+    """Apply each object's change to the cluster's copy of it. All inputs but the base are redacted."""
+    from stowplan_operator.snapshot.redaction import redact
+
+    live = {Identity.of(each): each for each in cluster}
+    before = {Identity.of(each): each for each in base}
+    scalers = [each for each in chain(live.values(), *files.values()) if each["kind"] in SCALER_GROUPS]
+    whole: list[str] = []
+
+    def applied(new: Object) -> Object:
+        identity = Identity.of(new)
+        # Kustomize may give a namespace to an object of a kind that has none.
+        bare = live.get(identity._replace(namespace="default"))
+        there = live.get(identity) or (None if dig(bare, "metadata", "namespace") else bare)
+        old = before.get(identity)
+        if old is None or there is None or identity.kind in _WHOLE or not is_read(new):
+            return new
+        if not old["apiVersion"] == new["apiVersion"] == there["apiVersion"]:
+            whole.append(f"{identity.kind} {identity.name}")
+            return new
+        drops_replicas = dig(old, "spec", "replicas") is not None and dig(new, "spec", "replicas") is None
+        if drops_replicas and template_in(new) and not any(scales(each, new) for each in scalers):
+            # Applying removes the field, and the API server fills in its default.
+            new = put(new, ("spec", "replicas"), 1)
+        return _manifest(there, redact(deepcopy(old)), new)
+
+    result = {source: [applied(each) for each in objects] for source, objects in files.items()}
+    if whole:
+        warnings.append(f"{some_of(whole)}: applied whole, drift included, as the cluster has another apiVersion")
+    return result
+
+
+def is_read(value: Object) -> bool:
+    """Return whether more than the name of such an object is stored."""
+    row = kind_of(value["kind"], str(value.get("apiVersion") or ""))
+    return (
+        row is not None and row.role is not Role.PROFILE and (not row.name or dig(value, "metadata", "name") in NAMES)
+    )
+
+
+def _manifest(live: Object, old: Object, new: Object) -> Object:
+    """Returns what one would apply to make the change from `old` to `new`, and nothing else."""
+    start = {name: part for name, part in live.items() if name != "status"}
+    own = ("name", "namespace", "labels", "annotations")
+    start["metadata"] = {name: live["metadata"][name] for name in own if live["metadata"].get(name)}
+    if isinstance(spec := live.get("spec"), dict):
+        # A manifest without replicas keeps those that the workload has when the run begins.
+        start["spec"] = {name: part for name, part in spec.items() if name != "replicas" or "selector" not in spec}
+    result: Object = three_way_merged(start, old, new)
+    for part in ("labels", "annotations"):
+        before, after = (each if isinstance(each := dig(one, "metadata", part), dict) else {} for one in (old, new))
+        # Applying keeps the labels and annotations that a manifest does not name, so a removal has to be explicit.
+        if removed := dict.fromkeys(name for name in before if name not in after):
+            result["metadata"] = {**result["metadata"], part: {**(dig(result, "metadata", part) or {}), **removed}}
+    return result
+
+
+def three_way_merged(live: Any, old: Any, new: Any) -> Any:
+    """Applies the difference between `old` and `new` to `live`. Lists merge by name, and are replaced without one."""
+    named = [by_name(each) for each in (live, old or [], new)]
+    if None not in named:
+        return list(three_way_merged(*named).values())
+    old = {} if old is None else old
+    if not all(isinstance(each, dict) for each in (live, old, new)):
+        return new
+    # The fields beside a type belong to it, as rollingUpdate does to the strategy RollingUpdate.
+    if new.get("type") not in (old.get("type"), live.get("type"), None):
+        return new
+    result = dict(live)
+    for name in old | new:
+        if name not in new and name in _SHARED_MAPS and name in live:
+            result[name] = three_way_merged(live[name], old[name], {})
+        elif name not in new:
+            result.pop(name, None)
+        elif name not in old or old[name] != new[name]:
+            result[name] = three_way_merged(live.get(name), old.get(name), new[name])
+    return result

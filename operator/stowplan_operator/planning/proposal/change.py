@@ -1,0 +1,483 @@
+"""Read the files of a proposed change.
+
+What only a run needs is imported where it is used, since imports are most of the time of a review of the diff.
+"""
+
+from __future__ import annotations
+
+import re
+from collections import defaultdict
+from collections.abc import Callable, Mapping, Sequence
+from copy import deepcopy
+from dataclasses import dataclass, replace
+from functools import cached_property
+from pathlib import Path
+from typing import TYPE_CHECKING, Final
+
+from stowplan_autoscaling.diff.manifests import Diff, Entry
+from stowplan_autoscaling.diff.view import by_importance
+from stowplan_autoscaling.ecosystem.real_names import converted_among
+from stowplan_autoscaling.edits.edit import ObjectEdit, written_key
+from stowplan_autoscaling.experiment.checks.updates import refused_update
+from stowplan_autoscaling.fitting.directory import PROPOSED
+from stowplan_autoscaling.fitting.snapshot import Object, key_of
+from stowplan_autoscaling.inputs.documents import with_few_skips
+from stowplan_autoscaling.inputs.errors import InputError, shown
+from stowplan_autoscaling.inputs.formats.sources import STDIN
+from stowplan_autoscaling.loading.schedulers.running import running_schedulers
+from stowplan_autoscaling.loading.schema.kinds import check_spelling
+from stowplan_autoscaling.results.review import ObjectChange, Review, Stage, StaticFinding, count_edits
+from stowplan_autoscaling.spec.errors import some_of
+from stowplan_autoscaling.spec.recording import Gap
+from stowplan_autoscaling.text.terms import Term
+from stowplan_scheduler.framework.handle import PluginFactory
+
+from .base import is_read, rebased
+from .copies import moved_to_copies
+from .manifest_files import Files, read_side
+from .mistakes import refuse_mistakes
+from .namespaces import Namespaces, set_namespace
+from .renames import under_old_names
+from .review import entries_in_cluster, gaps_of
+from .stored import as_applied, stored_edits, with_heaps
+
+if TYPE_CHECKING:
+    from stowplan_autoscaling.experiment.comparison import ComparisonReport
+    from stowplan_autoscaling.fitting import Change
+    from stowplan_autoscaling.fitting.descriptions import Descriptions
+    from stowplan_autoscaling.results.undo import UndoReport
+
+    from .missing_routes import MissingRoutes
+    from .overrides.alternatives import EditedManifests, Edits
+    from .scheduler_change import SchedulerChange
+
+_NAMESPACE: Final = re.compile(r"[a-z0-9]([-a-z0-9]{0,61}[a-z0-9])?")
+
+
+@dataclass(frozen=True, slots=True, kw_only=True)
+class Proposal:
+    """A Proposal describes a change: `files` is -f, `base` is --base, and `scheduler_for` is --scheduler-for."""
+
+    files: Sequence[str] = ()
+    base: Sequence[str] = ()
+    scheduler_for: Sequence[str] = ()
+    migrate: str | None = None
+    """This is --migrate. With "karpenter", Karpenter replaces the node groups."""
+    namespace: str | None = None
+    """This is --namespace, for the manifests that name none."""
+    sets: Sequence[str] = ()
+    """The arguments of --set, such as "hpa/shop/web:target=70,80"."""
+    patches: Sequence[str] = ()
+    """The files and directories of --patch."""
+
+    @property
+    def arguments(self) -> list[str]:
+        """Return the options of `stowplan plan` that give this proposal."""
+        repeated = {
+            "-f": self.files,
+            "--base": self.base,
+            "--patch": self.patches,
+            "--set": self.sets,
+            "--scheduler-for": self.scheduler_for,
+            "--namespace": [self.namespace] if self.namespace else [],
+            "--migrate": [self.migrate] if self.migrate else [],
+        }
+        return [word for option, values in repeated.items() for value in values for word in (option, value)]
+
+
+class ProposedChange:
+    """This class reads and checks the files of a proposal, which needs no cluster. Raises InputError.
+
+    `texts` has the contents of the files that are given as text, by their names. A remedy may name a folder in
+    `results`.
+    """
+
+    def __init__(
+        self,
+        proposal: Proposal,
+        third_party: Mapping[str, PluginFactory],
+        texts: Mapping[str, str] | None = None,
+        results: str = "",
+    ) -> None:
+        self._results = results
+        self._missing_routes: MissingRoutes | None = None
+        self._only_change: Change | None = None
+        """The change, if it has no alternatives."""
+        self._texts = texts or {}
+        self._proposal, self._third_party = proposal, third_party
+        self.warnings: list[str] = []
+        self.refusals: list[StaticFinding] = []
+        """The updates of Jobs that the API server would refuse. A run does not know the Jobs that have finished."""
+        self._needs_run = bool(proposal.migrate or not proposal.base)
+        self._cluster: Sequence[Object] = ()
+        self._edits_in_cluster: Sequence[ObjectEdit] = ()
+        self._descriptions: Descriptions = {}
+        _check_options(proposal)
+        resources = self._edits.files.resources if proposal.sets or proposal.patches else []
+        if proposal.migrate and len(self._edits.alternatives) > 1:
+            raise InputError("--set", "", "", "takes only one value with --migrate")
+        self._new = read_side([*proposal.files, *resources], is_compared=bool(proposal.base), texts=self._texts)
+        self._old = read_side(proposal.base, is_compared=True, texts=self._texts)
+        self._new.refuse_new_flaws(self._old)
+        if not proposal.base:
+            self._new.refuse_patches()
+            self.warnings += with_few_skips(self._new.skipped)
+        if proposal.files and not any(self._new.files.values()):
+            # With --base this must not mean "delete everything": the command that renders manifests may have failed.
+            message = f"holds no Kubernetes object; without {Term.MANIFESTS} the cluster runs as it is"
+            raise InputError(", ".join(self._new.files or proposal.files), "", "", message)
+        self._used_namespace = False
+        if proposal.namespace:
+            for side in (self._old, self._new):
+                self._used_namespace |= set_namespace(side.files, proposal.namespace)
+        self._entries = self._compared()
+        for pair in [entry.pair for entry in self._entries] or self._pairs:
+            if pair.old is None:
+                check_spelling(pair.latest["kind"], str(pair.latest["apiVersion"]), pair.source)
+            refuse_mistakes(pair)
+        if self._pairs or proposal.scheduler_for:
+            self._scheduler_change(self._pairs)
+
+    @cached_property
+    def _edits(self) -> Edits:
+        from .overrides.alternatives import Edits
+        from .overrides.undoing import undo_at
+
+        proposal, undo = self._proposal, None
+        is_alone = len(proposal.patches) == 1 and not (proposal.sets or proposal.files or proposal.migrate)
+        if is_alone:
+            undo = undo_at(proposal.patches[0], self._texts, self.warnings)
+        edits = Edits(proposal.sets, proposal.patches, proposal.namespace, undo, self._texts)
+        self.warnings += edits.files.warnings
+        return edits
+
+    @property
+    def undone(self) -> UndoReport | None:
+        """Return how much of an earlier change the cluster has, if this is its undo. That is known after `against`."""
+        return self._edits.undone if self._proposal.patches else None
+
+    def _scheduler_change(self, pairs: Sequence[ObjectEdit]) -> SchedulerChange:
+        from .scheduler_change import SchedulerChange
+
+        return SchedulerChange(pairs, self._proposal.scheduler_for, self._third_party)
+
+    def _compared(self, cluster: Sequence[Object] = ()) -> list[Entry]:
+        if not self._proposal.base:
+            return []
+        old, new = ({**side.files, "": side.others} for side in (self._old, self._new))
+        return Diff(old, new, cluster).entries
+
+    @property
+    def _pairs(self) -> list[ObjectEdit]:
+        """Return the changes that a run applies."""
+        if self._proposal.base:
+            return [
+                each.pair for each in self._entries if each.is_simulated or each.is_checked or _is_wiring(each.pair)
+            ]
+        return [ObjectEdit(source, None, each) for source, objects in self._new.files.items() for each in objects]
+
+    @property
+    def needs_cluster(self) -> bool:
+        """Return whether there can be no answer without the cluster."""
+        return not self._proposal.base or self.needs_run
+
+    @property
+    def needs_run(self) -> bool:
+        """Return whether the diff leaves something to simulate. Without a base, that is known after `against`."""
+        return self._needs_run or any(entry.is_simulated for entry in self._entries)
+
+    @property
+    def ends_at_diff(self) -> bool:
+        """Return whether the cluster could add nothing to the answer."""
+        return not (self.needs_cluster or self.has_checks or self.has_unknown_kinds)
+
+    @property
+    def has_checks(self) -> bool:
+        """Return whether a part of the change that needs no run could fail a static check."""
+        return not self._proposal.base or any(entry.is_checked for entry in self._entries)
+
+    @property
+    def has_unknown_kinds(self) -> bool:
+        """Return whether an object is not evaluated, and what it owns in the cluster could explain it."""
+        return any(entry.change.bearing == "unknown" and not is_read(entry.pair.latest) for entry in self._entries)
+
+    @property
+    def diff(self) -> tuple[ObjectChange, ...] | None:
+        """Return the changed objects, the most important first, or None without a base."""
+        return self._changes() if self._proposal.base else None
+
+    def _changes(self) -> tuple[ObjectChange, ...]:
+        return by_importance(entry.change for entry in self._entries)
+
+    def review(self, stage: Stage, findings: Sequence[StaticFinding] = ()) -> Review:
+        """Return the review of a change that is answered without a run."""
+        diffs = {} if self._proposal.base else {PROPOSED: self._changes()}
+        return Review(
+            stage=stage, diff=self.diff, diffs=diffs, findings=tuple(findings), undo=self.undone,
+            unapplied_edits=self._count_unapplied(),
+        )  # fmt: skip
+
+    def _count_unapplied(self) -> int | None:
+        if not self._proposal.base:
+            return count_edits(self._changes())
+        if not self._edits_in_cluster:
+            return None
+        present = set(map(key_of, self._cluster))
+        edits = [edit for edit in self._edits_in_cluster if edit.new is not None or key_of(edit.latest) in present]
+        return count_edits(entry.change for entry in entries_in_cluster(edits, self._cluster))
+
+    @property
+    def is_all_in_diff(self) -> bool:
+        """Return whether the diff describes the whole of one change, so that it may be answered without a run."""
+        return bool(self._proposal.base) or not self._needs_run
+
+    @property
+    def gaps(self) -> list[Gap]:
+        """Return the gaps of the changes that no run applies. The loader finds those of the others."""
+        return gaps_of(entry for entry in self._entries if not entry.is_simulated)
+
+    @property
+    def rollouts(self) -> tuple[str, ...]:
+        """Return the field `rollouts` of an answer without runs."""
+        keys = map(written_key, (*self._cluster, *(pair.latest for pair in self._pairs)))
+        return converted_among((key.kind, key.path) for key in keys)
+
+    def baseline(self, cluster: Sequence[Object]) -> list[Object]:
+        """Return a cluster's objects with the scheduler profiles that only the base shows."""
+        from .scheduler_baseline import with_base_schedulers, with_shown_policy
+
+        changed = {id(pair.old) for pair in self._pairs}
+        # A repository may configure several clusters. The one whose file changes is the one that is planned.
+        base = sorted(self._old.files.items(), key=lambda file: changed.isdisjoint(map(id, file[1])))
+        objects = with_base_schedulers(cluster, dict(base), self._third_party, self.warnings)
+        return with_shown_policy(objects, self._third_party)
+
+    def against(self, cluster: Sequence[Object], recorded: Callable[[], Sequence[Object]] = tuple) -> Change | None:
+        """Return the change to a cluster's objects, or None if nothing was proposed. Raises InputError.
+
+        `recorded` returns the templates of the history's one-off pods. It is called only if a --set may mean them.
+        """
+        from stowplan_autoscaling.fitting.descriptions import descriptions_in
+
+        proposal = self._proposal
+        if not (proposal.files or proposal.sets or proposal.patches or proposal.migrate):
+            self._warn_of_idle_namespace()
+            return None
+        self._resolve_namespaces(cluster)
+        self._cluster = cluster
+        pairs = under_old_names(self._pairs, cluster) + self._newer_accounts(cluster)
+        profiles = running_schedulers(cluster, self._third_party).profiles
+        alternatives = self._edits.applied_to(cluster, pairs, profiles, self.warnings, recorded=recorded)
+        first, *others = (self._with_routes(self._reviewed(edited, cluster), recorded) for edited in alternatives)
+        self._only_change = None if others else first
+        self._needs_run = bool(proposal.migrate or others or alternatives[0].has_settings)
+        self._warn_of_idle_namespace()
+        # With --base, an object whose only change is such an annotation is in no alternative.
+        given = [value for objects in self._new.files.values() for value in objects]
+        versions = [[*given, *(pair.new for pair in edited.pairs if pair.new)] for edited in alternatives]
+        self._descriptions = descriptions_in(versions)
+        return replace(first, others=others, descriptions=self._descriptions)
+
+    def described(self, cluster: Sequence[Object]) -> Sequence[Object]:
+        """Return a cluster's objects with the annotations that describe them, once `against` has found those."""
+        from stowplan_autoscaling.fitting.descriptions import with_descriptions
+
+        return with_descriptions(cluster, self._descriptions)
+
+    @property
+    def has_patches(self) -> bool:
+        """Return whether --set has changed an object. Another load changes none."""
+        return bool(self._proposal.sets and self._edits.components)
+
+    def write_patches(self, results: str) -> None:
+        """Write each alternative of --set as a Kustomize component. Raises InputError, OSError."""
+        if self.has_patches:
+            from .overrides.components import write_components
+
+            write_components(results, self._edits.components, [*self._proposal.patches, *self._proposal.files])
+        if self.route_arguments and self._missing_routes and self._missing_routes.components:
+            from stowplan_autoscaling.edits.folders import replace_components
+
+            from .missing_routes import COMPONENT_NAME
+
+            replace_components(results, {COMPONENT_NAME: self._missing_routes.components}, self._proposal.patches)
+
+    @property
+    def _route_folder(self) -> str:
+        """Return the folder for the patches that set schedulerName, or "" if no command could plan them."""
+        from stowplan_autoscaling.edits.folders import PATCHES_FOLDER
+
+        from .missing_routes import COMPONENT_NAME
+
+        has_command = self._results and not (self._proposal.base or self._texts)
+        return str(Path(self._results, PATCHES_FOLDER, COMPONENT_NAME)) if has_command else ""
+
+    @property
+    def route_arguments(self) -> list[str]:
+        """Return the arguments of `plan` for this change with schedulerName in place of a label, if it needs that."""
+        if self._missing_routes is None or not self._route_folder:
+            return []
+        options = self._missing_routes.options(self._route_folder)
+        return [*self._proposal.arguments, *options] if options else []
+
+    def _with_routes(self, change: Change, recorded: Callable[[], Sequence[Object]]) -> Change:
+        """Return the change with a gap if the cluster cannot route a namespace that it labels."""
+        if not change.routes and all(value["kind"] != "Namespace" for value in change.objects):
+            return change
+        from .missing_routes import missing_routes
+
+        missing = missing_routes(change, self._cluster, running_schedulers(self._cluster, self._third_party), recorded)
+        if missing is None:
+            return change
+        self._missing_routes = missing
+        return replace(change, gaps=[*change.gaps, missing.gap(self._route_folder)])
+
+    def write_undo(self, report: ComparisonReport, results: str) -> str:
+        """Write the undo of -f, and return its folder, or "" if there is none. Raises InputError, OSError.
+
+        An earlier undo stays if the cluster has the whole change already.
+        """
+        proposal, change = self._proposal, self._only_change
+        if change is None or not proposal.files or proposal.base or proposal.migrate or self._texts:
+            return ""
+        from .overrides.manifest_undo import ManifestUndo
+
+        undo = ManifestUndo(self._edits_in_cluster, self._cluster, self._third_party)
+        return undo.write(change, report, results, [*proposal.patches, *proposal.files])
+
+    def record_predictions(self, report: ComparisonReport, results: str) -> None:
+        """Keep each alternative's saving with its undo, if the patches make all of the change. Raises OSError."""
+        from stowplan_operator.planning.predictions import record_predictions
+
+        proposal = self._proposal
+        if proposal.sets and not (proposal.files or proposal.patches or proposal.migrate or self._edits.has_unpatched):
+            record_predictions(report, results, self._edits.components)
+
+    def _warn_of_idle_namespace(self) -> None:
+        namespace = self._proposal.namespace
+        if namespace and not self._used_namespace and not self._edits.used_namespace:
+            self.warnings.append(
+                f"{Term.NAMESPACE} {namespace} has no effect: it is for changed objects without a namespace. "
+                f"`stowplan plan --only {namespace}` narrows the answer"
+            )
+
+    def _reviewed(self, edited: EditedManifests, cluster: Sequence[Object]) -> Change:
+        """Return the change of one alternative. Without a base, its objects are compared with the cluster's."""
+        change = self._change(edited.pairs, cluster)
+        edits = self._edits_in_cluster = stored_edits(edited.pairs, change.objects, cluster)
+        for _, old, new in edits:
+            if old and new and old["kind"] == "Job" and (refusal := refused_update(old, new, edited.name)):
+                self.refusals.append(refusal)
+        if self._proposal.base:
+            gaps = self.gaps
+        else:
+            self._entries = entries_in_cluster(edits, cluster)
+            # A run applies all of these objects, so its loader finds the gaps.
+            gaps = []
+        return replace(
+            change,
+            files=moved_to_copies(change.files, cluster),
+            name=edited.name,
+            description=edited.description,
+            load_factors=edited.load_factors,
+            patches=edited.patches,
+            group_edits=edited.group_edits,
+            gaps=[*gaps, *edited.gaps, *change.gaps],
+        )
+
+    def _change(self, pairs: Sequence[ObjectEdit], cluster: Sequence[Object]) -> Change:
+        from stowplan_autoscaling.fitting import Change
+
+        from .scheduler_documents import is_scheduler_document
+
+        schedulers = self._scheduler_change(pairs)
+        self.warnings += schedulers.notes
+        pairs = [pair for pair in pairs if not is_scheduler_document(pair.latest)]
+        base = [each.old for each in pairs if each.old is not None]
+        files = with_heaps(rebased(_applied(pairs), base, cluster, self.warnings), pairs)
+        if not self._proposal.base:
+            files = as_applied(files, cluster)
+        deleted = [each.latest for each in pairs if each.new is None and is_read(each.latest)]
+        delete = [{**key_of(each).target, "kind": each["kind"]} for each in deleted if key_of(each).name]
+        change = Change(files=files, delete=delete, migrates=bool(self._proposal.migrate), diff=self.diff)
+        return schedulers.added_to(change, cluster)
+
+    def _resolve_namespaces(self, cluster: Sequence[Object]) -> None:
+        deployed = self._old.files if self._proposal.base else self._new.files
+        namespaces = Namespaces(cluster, deployed, self._edits.neighbours(cluster))
+        needed = [each for pair in self._pairs for each in (pair.old, pair.new) if each is not None]
+        chosen = namespaces.resolve(self._new.files, needed) | namespaces.resolve(self._old.files, needed)
+        if chosen - {"default"}:
+            self.warnings.append(f"objects without a namespace were matched by name, in {some_of(sorted(chosen))}")
+        deletes_namespace = any(pair.new is None and pair.latest["kind"] == "Namespace" for pair in self._pairs)
+        if chosen or self.has_unknown_kinds or self.has_checks or deletes_namespace:
+            self._entries = self._compared(cluster)
+
+    def _newer_accounts(self, cluster: Sequence[Object]) -> list[ObjectEdit]:
+        """Return the unchanged ServiceAccounts that are newer than the snapshot, as additions."""
+        known = {key_of(value) for value in cluster if value["kind"] == "ServiceAccount"}
+        if not known:
+            return []
+        known.update(key_of(pair.latest) for pair in self._pairs)
+        return [
+            ObjectEdit(source, None, value)
+            for source, objects in self._new.files.items()
+            for value in objects
+            if value["kind"] == "ServiceAccount" and is_read(value) and key_of(value) not in known
+        ]
+
+
+def _check_options(proposal: Proposal) -> None:
+    for option, values in ((str(Term.SET), proposal.sets), (str(Term.PATCH), proposal.patches)):
+        if isinstance(values, str):
+            raise InputError(option, "", "", "must be a list of strings")
+        if values and proposal.base:
+            raise InputError(
+                option, "", "", f"cannot be used with {Term.BASE}: make the edit in the manifests of {Term.MANIFESTS}"
+            )
+    if STDIN in proposal.patches and STDIN in proposal.files:
+        raise InputError("--patch", "", "", "only one of --patch and -f can read standard input")
+    if proposal.base and not proposal.files:
+        raise InputError(str(Term.BASE), "", "", f"needs {Term.MANIFESTS} with the manifests after the change")
+    if STDIN in proposal.base and STDIN in proposal.files:
+        raise InputError("--base", "", "", "only one of --base and -f can read standard input")
+    if proposal.namespace is not None and not _NAMESPACE.fullmatch(proposal.namespace):
+        message = f"{shown(proposal.namespace)}: must be up to 63 lower-case letters, digits and hyphens"
+        raise InputError(str(Term.NAMESPACE), "", "", message)
+
+
+def _is_wiring(pair: ObjectEdit) -> bool:
+    """Return whether the object has no bearing on capacity, but tells checks and drills which pods serve what."""
+    return pair.latest["kind"] in {"Service", "ServiceAccount", "ValidatingWebhookConfiguration"} and is_read(
+        pair.latest
+    )
+
+
+def _applied(pairs: Sequence[ObjectEdit]) -> Files:
+    """Return redacted copies of the new versions, by file."""
+    files: Files = defaultdict(list)
+    for pair in pairs:
+        if pair.new is not None:
+            files[pair.source].append(deepcopy(pair.new))
+    return {source: _stored(objects, source) for source, objects in files.items()}
+
+
+def storable(objects: Sequence[Object]) -> list[Object]:
+    """Reduces the objects in place to what `stowplan snapshot` would keep, because they are copied into the results."""
+    from stowplan_operator.snapshot.redaction import redact
+
+    return [redact(each) for each in objects]
+
+
+def _stored(objects: list[Object], source: str) -> list[Object]:
+    """Return what may be stored of a file's objects."""
+    from stowplan_operator.resources.envelope import API_VERSION
+    from stowplan_operator.resources.node_pool import KIND as POOL_KIND
+    from stowplan_operator.resources.node_pool import RECOMMEND
+
+    for each in objects:
+        check_spelling(each["kind"], str(each["apiVersion"]), source)
+        if (each["kind"], each["apiVersion"]) == (POOL_KIND, API_VERSION) and isinstance(each.get("spec"), dict):
+            # This is the API server's default. A Simulation would treat a pool without a mode as one that scales.
+            each["spec"]["mode"] = each["spec"].get("mode") or RECOMMEND
+    return storable(objects)

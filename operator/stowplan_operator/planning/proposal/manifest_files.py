@@ -1,0 +1,184 @@
+"""Read the manifests of a change. With a base, a flaw that the change does not introduce stops nothing."""
+
+from __future__ import annotations
+
+import re
+import sys
+from collections.abc import Mapping, Sequence
+from contextlib import suppress
+from dataclasses import dataclass, field
+from difflib import get_close_matches
+from hashlib import sha256
+from io import BytesIO
+from pathlib import Path
+from typing import Any, Final
+
+from stowplan_autoscaling.diff.packaged import FILE
+from stowplan_autoscaling.edits.edit import Identity
+from stowplan_autoscaling.fitting.snapshot import Object, dig, read_objects
+from stowplan_autoscaling.inputs.errors import InputError
+from stowplan_autoscaling.inputs.formats.sources import STDIN, Progress, find_files, open_source
+from stowplan_autoscaling.inputs.formats.yaml_reader import MAX_DEPTH, MAX_DOCUMENTS, read_yaml
+from stowplan_autoscaling.loading.owners import at
+from stowplan_autoscaling.text.terms import Term
+
+Files = dict[str, list[Object]]
+
+_SEPARATOR: Final = re.compile(rb"^(?=---\s)", re.MULTILINE)
+_PULL_NOTICE: Final = re.compile(rb"^Pulled: .*\nDigest: .*$", re.MULTILINE)
+"""Some versions of Helm print this before a chart from an OCI registry."""
+_REQUIRED: Final = {
+    **{("apps", kind): ("selector", "template") for kind in ("Deployment", "StatefulSet", "DaemonSet", "ReplicaSet")},
+    ("autoscaling", "HorizontalPodAutoscaler"): ("scaleTargetRef", "maxReplicas"),
+    ("autoscaling.k8s.io", "VerticalPodAutoscaler"): ("targetRef",),
+    ("batch", "CronJob"): ("schedule", "jobTemplate"),
+    ("batch", "Job"): ("template",),
+    ("karpenter.sh", "NodePool"): ("template",),
+    ("keda.sh", "ScaledJob"): ("jobTargetRef", "triggers"),
+    ("keda.sh", "ScaledObject"): ("scaleTargetRef", "triggers"),
+}
+"""The fields of spec that tell a whole manifest from a patch, by API group and kind."""
+
+
+@dataclass(slots=True)
+class Side:
+    """The manifests before or after a change.
+
+    `others` stand for files and documents that are no objects, such as values.yaml, so that a change of them is seen.
+    `flaws` has the text of each flawed document, after the number of lines before it, and its file.
+    """
+
+    files: Files = field(default_factory=dict)
+    others: list[Object] = field(default_factory=list)
+    skipped: list[str] = field(default_factory=list)
+    flaws: dict[Identity, tuple[int, bytes, str]] = field(default_factory=dict)
+
+    def refuse_patches(self) -> None:
+        """Raise InputError for the first partial manifest."""
+        for source, objects in self.files.items():
+            for value in objects:
+                identity, spec = Identity.of(value), at(value, "spec")
+                for name in _REQUIRED.get((identity.group, identity.kind), ()):
+                    # The loader has a better message for a misspelt field.
+                    if not get_close_matches(name, list(spec), cutoff=0.85):
+                        message = f"must be set; {Term.MANIFESTS} takes whole manifests, and {Term.PATCH} partial ones"
+                        raise InputError(source, f"{identity.kind} {identity.name}", f"spec.{name}", message)
+
+    def refuse_new_flaws(self, base: Side) -> None:
+        """Raise InputError for the first flawed document that was sound or absent in the base."""
+        for identity, (lines, text, source) in self.flaws.items():
+            if identity not in base.flaws:
+                try:
+                    read_objects(STDIN, BytesIO(b"\n" * lines + text))
+                except InputError as error:
+                    where = error.object
+                    if error.field and not where:
+                        where = f"the document at line {lines + 1}"
+                    raise InputError(source, where, error.field, error.message) from None
+
+
+def read_side(paths: Sequence[str], *, is_compared: bool, texts: Mapping[str, str] | None = None) -> Side:
+    """Read files, directories and standard input, or their `texts`. Raises InputError.
+
+    Flaws are kept for later if `is_compared`.
+    """
+    side, texts = Side(), texts or {}
+    on_disk = [path for path in paths if path not in texts]
+    for path in dict.fromkeys([*(find_files(on_disk) if on_disk else ()), *(path for path in paths if path in texts)]):
+        source = "stdin" if path == STDIN else path
+        if path in texts:
+            piped: bytes | None = texts[path].encode(errors="replace")
+        else:
+            piped = contents_of(path) if path in paths and (path == STDIN or Path(path).is_fifo()) else None
+        skipped: list[str] = []
+        try:
+            if piped is None:
+                objects = read_objects(path, None, None if path in paths else skipped.append)
+            else:
+                objects = _read_piped(piped, source if path in texts else "standard input")
+        except InputError:
+            if not is_compared or (piped is None and not Path(path).is_file()):
+                raise
+            objects = _by_document(contents_of(path) if piped is None else piped, source, side)
+            if not objects and path in paths:
+                raise
+        if skipped and is_compared:
+            folder = next(each for each in paths if Path(path).is_relative_to(each))
+            side.others.append(_file(Path(path).relative_to(folder).as_posix(), contents_of(path)))
+        _check_depth(objects, source)
+        side.skipped += skipped
+        side.files[source] = [_named(each) for each in objects]
+    return side
+
+
+def _read_piped(data: bytes, source: str) -> list[Object]:
+    try:
+        return read_objects(STDIN, BytesIO(data))
+    except InputError as error:
+        place = error.source.replace("standard input", source, 1)
+        raise InputError(place, error.object, error.field, error.message) from None
+
+
+def _named(value: Object) -> Object:
+    """Name an object that has only a generateName, as the hooks of Argo CD often do."""
+    prefix = dig(value, "metadata", "generateName")
+    if not isinstance(prefix, str) or dig(value, "metadata", "name"):
+        return value
+    return {**value, "metadata": {**value["metadata"], "name": prefix.rstrip("-")}}
+
+
+def contents_of(path: str) -> bytes:
+    """Return the decompressed contents of a file or of standard input. Raises InputError."""
+    stdin = sys.stdin.buffer if path == STDIN and sys.stdin else None
+    with open_source(path, max_bytes=None, stdin=stdin, progress=Progress(None, 0)) as opened:
+        return opened.stream.read()
+
+
+def _by_document(data: bytes, source: str, side: Side) -> list[Object]:
+    """Return the objects of a file with flaws, and add the flaws to `side`."""
+    texts = _SEPARATOR.split(_PULL_NOTICE.sub(b"\n", data), MAX_DOCUMENTS)
+    if len(texts) > MAX_DOCUMENTS:
+        raise InputError(source, "", "", f"too many documents: at most {MAX_DOCUMENTS:,} are allowed")
+    objects: list[Object] = []
+    lines = 0
+    for text in texts:
+        try:
+            objects += read_objects(STDIN, BytesIO(text))
+        except InputError:
+            value = _lenient(text)
+            if isinstance(value.get("kind"), str) and "apiVersion" in value and "items" not in value:
+                objects.append(value)
+            else:
+                value = _file(f"with an unreadable document ({_checksum(text)})", b"")
+                side.others.append(value)
+            side.flaws[Identity.of(value)] = lines, text, source
+        lines += text.count(b"\n")
+    return objects
+
+
+def _lenient(text: bytes) -> Object:
+    """Return the one mapping in a text as Helm reads it, or an empty one."""
+    with suppress(InputError):
+        values = [each.value for each in read_yaml(text, "", is_lenient=True)]
+        if len(values) == 1 and isinstance(values[0], dict):
+            return values[0]
+    return {}
+
+
+def _file(name: str, text: bytes) -> Object:
+    return {"apiVersion": "", "kind": FILE, "metadata": {"name": name}, "values": _lenient(text) or _checksum(text)}
+
+
+def _checksum(text: bytes) -> str:
+    return sha256(text.removeprefix(b"---").replace(b"\r", b"").strip()).hexdigest()[:8]
+
+
+def _check_depth(objects: list[Object], source: str) -> None:
+    """Hold JSON to the limit of YAML, since the diff is recursive."""
+    level: list[Any] = objects
+    for _ in range(MAX_DEPTH):
+        inner = (each.values() if isinstance(each, dict) else each for each in level)
+        level = [each for values in inner for each in values if isinstance(each, (dict, list))]
+        if not level:
+            return
+    raise InputError(source, "", "", f"nested too deeply: at most {MAX_DEPTH} levels are allowed")

@@ -1,0 +1,95 @@
+"""Refuse a manifest that could not be applied, whether or not its change needs a run."""
+
+from __future__ import annotations
+
+import re
+from collections.abc import Iterator
+from copy import deepcopy
+from typing import Final
+
+from stowplan_autoscaling.edits.edit import ObjectEdit
+from stowplan_autoscaling.fitting.snapshot import Object, dig, key_of
+from stowplan_autoscaling.inputs.errors import FieldError, InputError, shown
+from stowplan_autoscaling.inputs.leaves import changed_leaves
+from stowplan_autoscaling.loading.manifests import Files, Manifests
+from stowplan_autoscaling.loading.schema.kinds import ObjectKind, kind_of
+from stowplan_autoscaling.loading.typed import TYPES, typed_object
+from stowplan_autoscaling.loading.validation.api_fields import unknown_fields
+from stowplan_autoscaling.loading.validation.api_names import refused_names
+from stowplan_autoscaling.loading.validation.api_rules import API_RULES
+
+_INDEX: Final = re.compile(r"\[\d+\]")
+_KEDA_1: Final = "keda.k8s.io/v1alpha1"
+
+
+def refuse_mistakes(pair: ObjectEdit) -> None:
+    """Raise InputError for a mistake in the new version of an object that the old version does not have."""
+    if pair.old is None and pair.latest["apiVersion"] == _KEDA_1:
+        message = f"{_KEDA_1} was removed in KEDA 2; use keda.sh/v1alpha1"
+        raise InputError(pair.source, pair.latest["kind"], "apiVersion", message)
+    row = kind_of(pair.latest["kind"], str(pair.latest["apiVersion"]))
+    if pair.new is None or dig(pair.new, "metadata", "uid"):
+        return
+    mistakes = list(_mistakes(pair.new, row))
+    if pair.old is not None:
+        known = {_INDEX.sub("", mistake.field) for mistake in _mistakes(pair.old, row)}
+        mistakes = [mistake for mistake in mistakes if _INDEX.sub("", mistake.field) not in known]
+        # An old version that cannot be read either is a patch or a template.
+        if row is not None and (refusal := _refusal(pair.new)) and not _refusal(pair.old):
+            mistakes.append(refusal)
+    for mistake in mistakes:
+        # Kustomize's directives and Flux's variables are gone by the time that the manifest is applied.
+        if "$" not in mistake.field and "${" not in mistake.message:
+            raise InputError.of(pair.source, str(key_of(pair.new)), mistake)
+
+
+def _mistakes(manifest: Object, row: ObjectKind | None) -> Iterator[FieldError]:
+    yield from refused_names(manifest)
+    if row is None:
+        return
+    version = manifest["apiVersion"]
+    if row.kind in API_RULES and version in API_RULES[row.kind].removed_versions:
+        current = row.api_version(row.versions[0])
+        yield FieldError("apiVersion", f"{shown(version)}: was removed from Kubernetes; use {current}")
+    else:
+        yield from unknown_fields(row.kind, manifest)
+        yield from _keys_without_selector(manifest.get("spec"), "spec")
+    # These values are redacted before the loader could see their type.
+    for leaf in changed_leaves(None, manifest):
+        is_text = leaf.keys[-2:] == ("env", "value") or leaf.keys[-3:-1] == ("metadata", "annotations")
+        is_trigger_setting = leaf.keys[:3] == ("spec", "triggers", "metadata")
+        if (is_text or is_trigger_setting) and isinstance(leaf.new, int | float):
+            yield FieldError(leaf.shown, "must be a string: put it in quotes")
+
+
+def _keys_without_selector(value: object, path: str) -> Iterator[FieldError]:
+    """Yield the label keys of spread constraints and affinity terms that have no selector to add to."""
+    if isinstance(value, list):
+        for index, item in enumerate(value):
+            yield from _keys_without_selector(item, f"{path}[{index}]")
+    elif isinstance(value, dict):
+        for name, field in value.items():
+            if name in ("matchLabelKeys", "mismatchLabelKeys") and field and value.get("labelSelector") is None:
+                yield FieldError(f"{path}.{name}", "needs a labelSelector beside it, or the API server refuses it")
+            yield from _keys_without_selector(field, f"{path}.{name}")
+
+
+def _refusal(manifest: Object) -> FieldError | None:
+    """Return what the loader of a run would refuse in a manifest."""
+    if manifest["kind"] not in TYPES or _load_error(deepcopy(manifest)) is None:
+        return None
+    # The message must quote no secret. Redaction imports much of the engine, so a valid manifest goes without it.
+    from stowplan_operator.snapshot.redaction import redact
+
+    return _load_error(redact(deepcopy(manifest)))
+
+
+def _load_error(manifest: Object) -> FieldError | None:
+    manifests = Manifests(Files(""), "")
+    try:
+        manifests.add_inline([manifest], "")
+        for loaded in manifests.objects:
+            typed_object(loaded)
+    except InputError as error:
+        return FieldError(error.field, error.message)
+    return None

@@ -1,0 +1,168 @@
+"""Make the undo of the manifests that `plan -f` was given, from the objects that the cluster has now."""
+
+from __future__ import annotations
+
+from collections.abc import Mapping, Sequence
+from pathlib import Path
+from typing import TYPE_CHECKING, Final
+
+import msgspec
+
+from stowplan_autoscaling.edits.component import HEADER, KUSTOMIZATION, components_of
+from stowplan_autoscaling.edits.edit import Identity, Object, ObjectEdit, written_key
+from stowplan_autoscaling.edits.fields import FieldEdit, fields_of, with_field
+from stowplan_autoscaling.edits.folders import MANIFEST_UNDO_FOLDER, is_replaceable, replace_files
+from stowplan_autoscaling.edits.undo import RECORD_FILE, UndoRecord
+from stowplan_autoscaling.inputs import config_maps
+from stowplan_autoscaling.inputs.shapes import WITHHELD
+from stowplan_autoscaling.loading.changed_fields import SCHEDULER, changed_checksums, changed_fields, is_lower
+from stowplan_autoscaling.loading.owners import at, put
+from stowplan_autoscaling.loading.schedulers.routing import PROFILE_LABEL, profile_label
+from stowplan_autoscaling.loading.schedulers.running import STOCK_PROFILE, running_schedulers, snapshot_data
+from stowplan_autoscaling.loading.schema.cluster_settings import unlisted_in
+from stowplan_autoscaling.loading.schema.fields import RULES
+from stowplan_autoscaling.loading.schema.kinds import kind_of
+from stowplan_autoscaling.spec.errors import some_of
+from stowplan_autoscaling.text.one_line import one_line
+from stowplan_operator.planning.predictions import prediction_of
+from stowplan_operator.planning.proposal.scheduler_documents import documents_in, is_scheduler_document
+from stowplan_scheduler.defaulting import DEFAULT_SCHEDULER_NAME
+from stowplan_scheduler.framework.handle import PluginFactory
+
+if TYPE_CHECKING:
+    from stowplan_autoscaling.experiment.comparison import ComparisonReport
+    from stowplan_autoscaling.fitting import Change
+
+_HOLDS_DATA: Final = ("Namespace", "PersistentVolumeClaim", "PersistentVolume")
+_OWN_METADATA: Final = ("name", "namespace", "labels", "annotations", "ownerReferences")
+
+
+class ManifestUndo:
+    """The edits of a change that can be rolled back, and a line for each that is left to the user.
+
+    `edits` pair the cluster's objects with their versions after the change, as `stored_edits` returns them.
+    """
+
+    def __init__(
+        self, edits: Sequence[ObjectEdit], cluster: Sequence[Object], third_party: Mapping[str, PluginFactory]
+    ) -> None:
+        self._cluster, self._third_party = cluster, third_party
+        self._present = set(map(Identity.of, cluster))
+        self._present_kinds = {(identity.group, identity.kind) for identity in self._present}
+        self._snapshot = snapshot_data(cluster)
+        self.edits: list[ObjectEdit] = []
+        self.by_hand: list[str] = []
+        for edit in edits:
+            if is_scheduler_document(edit.latest):
+                self._take_scheduler(edit)
+            elif edit.old is None:
+                self._take_added(edit)
+            elif edit.new is None:
+                self.edits.append(edit)
+            else:
+                self._take_changed(edit.old, edit.new)
+
+    def write(self, change: Change, report: ComparisonReport, results: str, inputs: Sequence[str]) -> str:
+        """Write the undo with the change's predicted saving, and return its folder. Raises OSError.
+
+        Return "" if nothing can be rolled back, or if the folder is the user's or among the `inputs`.
+        """
+        folder = Path(results, MANIFEST_UNDO_FOLDER)
+        if not self.edits or not is_replaceable(folder, inputs):
+            return ""
+        # The prediction of a run that changed more than the manifests do would not be theirs.
+        is_tried = bool(change.scheduler_name and not change.scheduler_for)
+        has_more = is_tried or change.load_factors or change.patches or change.group_edits
+        prediction = None if has_more else prediction_of(report, change.name)
+        keys = list(map(written_key, self._cluster))
+        files = components_of(self.edits, keys, (), by_hand=self.by_hand, prediction=prediction).undo
+        replace_files(folder, _with_pointed(files, change) if change.scheduler_for else files)
+        return str(folder)
+
+    def _take_changed(self, live: Object, applied: Object) -> None:
+        """Keep the fields that the manifest changes, and not the defaults that it leaves out."""
+        old = new = _as_manifest(live)
+        for field in fields_of(old, _as_manifest(applied)):
+            if not changed_fields(old, with_field(old, field.path, field.new)):
+                continue
+            if _adds_pods(field) and any(_deletes_claims(value, "whenScaled") for value in (live, applied)):
+                self.by_hand.append(f"{field.name} of {written_key(live)}, since removing its pods would delete data")
+            else:
+                new = with_field(new, field.path, field.new)
+        if new != old:
+            self.edits.append(ObjectEdit("", old, new))
+        if hidden := [leaf.path for leaf in changed_checksums(live, applied)]:
+            self.by_hand.append(f"{some_of(hidden)} of {written_key(live)}, which a snapshot does not hold")
+
+    def _take_added(self, edit: ObjectEdit) -> None:
+        value = edit.latest
+        if not self._is_new(value):
+            self.by_hand.append(f"{edit.target}, since the snapshot does not show what it was before")
+        elif value["kind"] in _HOLDS_DATA or _deletes_claims(value, "whenDeleted"):
+            self.by_hand.append(f"{edit.target}, since deleting it would delete data")
+        else:
+            self.edits.append(ObjectEdit("", None, value))
+            return
+        if value["kind"] == "Namespace" and (label := profile_label(value)):
+            bare = {"apiVersion": "v1", "kind": "Namespace", "metadata": {"name": edit.target.name, "labels": {}}}
+            self.edits.append(ObjectEdit("", bare, put(bare, ("metadata", "labels", PROFILE_LABEL), label)))
+
+    def _is_new(self, value: Object) -> bool:
+        """Return whether the snapshot would have the object if it existed. A dump may lack whole kinds."""
+        identity, row = Identity.of(value), kind_of(value["kind"], str(value["apiVersion"]))
+        if row is None or row.name or row.key not in RULES or identity in self._present:
+            return False
+        if config_maps.TAKEN_AT not in self._snapshot:
+            return row.key in self._present_kinds
+        forbidden = self._snapshot.get(config_maps.FORBIDDEN, "").split(",")
+        return row.resource not in (*forbidden, *unlisted_in(self._snapshot))
+
+    def _take_scheduler(self, edit: ObjectEdit) -> None:
+        running = running_schedulers(self._cluster, self._third_party)
+        known = {DEFAULT_SCHEDULER_NAME: STOCK_PROFILE, **running.profiles}
+        for document in documents_in(edit.latest, edit.source, self._third_party):
+            is_new = document.profile_name not in running.routes and running.profiles.keys().isdisjoint(
+                document.profiles
+            )
+            if document.profile_name and document.is_active and is_new:
+                self.edits.append(ObjectEdit("", None, edit.latest))
+            elif document.is_active and document.profiles and document.profiles.keys() <= known.keys():
+                for name, profile in document.profiles.items():
+                    if known[name] != profile:
+                        self.edits.append(ObjectEdit("", _scheduler(name, known[name]), _scheduler(name, profile)))
+            else:
+                self.by_hand.append(f"{edit.target}, since the snapshot does not show what it was before")
+
+
+def _with_pointed(files: Mapping[str, bytes], change: Change) -> dict[str, bytes]:
+    """Return an undo's files with the places of --scheduler-for, whose pods get their schedulerName by hand."""
+    record = msgspec.json.decode(files[RECORD_FILE], type=UndoRecord)
+    record = msgspec.structs.replace(record, pointed=dict.fromkeys(change.scheduler_for, change.scheduler_name))
+    note = one_line(
+        f"First remove schedulerName: {change.scheduler_name} by hand in {', '.join(change.scheduler_for)}."
+    )
+    kustomization = files[KUSTOMIZATION].replace(HEADER, HEADER + f"# {note}\n".encode(errors="replace"), 1)
+    return {**files, KUSTOMIZATION: kustomization, RECORD_FILE: record.encoded()}
+
+
+def _scheduler(name: str, profile: Object) -> Object:
+    return {"apiVersion": "", "kind": SCHEDULER, "metadata": {"name": name}, "spec": profile}
+
+
+def _as_manifest(value: Object) -> Object:
+    manifest = {name: part for name, part in value.items() if name not in {WITHHELD, "status"}}
+    manifest["metadata"] = {name: part for name, part in at(value, "metadata").items() if name in _OWN_METADATA}
+    # Without this mapping, the patch that removes the first label would remove all later ones too.
+    manifest["metadata"].setdefault("labels", {})
+    return manifest
+
+
+def _adds_pods(field: FieldEdit) -> bool:
+    """Return whether a changed field may give a StatefulSet pods that its rollback would remove."""
+    if field.keys == ("spec", "replicas"):
+        return is_lower(1 if field.old is None else field.old, field.new)
+    return field.keys[:2] == ("spec", "ordinals")
+
+
+def _deletes_claims(value: Object, when: str) -> bool:
+    return at(value, "spec", "persistentVolumeClaimRetentionPolicy").get(when) == "Delete"

@@ -1,0 +1,214 @@
+"""Apply the scheduler documents of a change over the schedulers that run."""
+
+from __future__ import annotations
+
+from collections.abc import Collection, Iterator, Mapping, Sequence
+from dataclasses import replace
+from itertools import chain
+from typing import TYPE_CHECKING, Final
+
+from stowplan_autoscaling.diff.effects import not_simulated_gap
+from stowplan_autoscaling.edits.edit import ObjectEdit
+from stowplan_autoscaling.fitting.cluster_version import cluster_version
+from stowplan_autoscaling.fitting.snapshot import Object, controller_key, key_of
+from stowplan_autoscaling.inputs.errors import InputError
+from stowplan_autoscaling.inputs.managed_schedulers import provider_of
+from stowplan_autoscaling.loading.admission.deleting import not_deleted
+from stowplan_autoscaling.loading.owners import at, entries, template_in
+from stowplan_autoscaling.loading.schedulers.assigning import scheduler_name
+from stowplan_autoscaling.loading.schedulers.routing import profile_label
+from stowplan_autoscaling.loading.schedulers.running import STOCK_PROFILE, RunningSchedulers, running_schedulers
+from stowplan_autoscaling.loading.schedulers.running_profiles import sharing_a_queue
+from stowplan_autoscaling.spec.errors import some_of
+from stowplan_autoscaling.spec.gaps import new_gap
+from stowplan_autoscaling.spec.recording import Gap
+from stowplan_autoscaling.text.terms import Term
+from stowplan_scheduler.config.schema import API_VERSION, CONFIGURATION_KIND
+from stowplan_scheduler.defaulting import DEFAULT_SCHEDULER_NAME
+from stowplan_scheduler.versions import DEFAULT_VERSION
+
+from .scheduler_documents import SchedulerDocument, documents_in
+
+if TYPE_CHECKING:
+    from stowplan_autoscaling.fitting import Change
+    from stowplan_scheduler.framework.handle import PluginFactory
+
+_OF_PROCESS: Final = frozenset({"leaderElection", "clientConnection"})
+"""These fields of a second scheduler's configuration say nothing about kube-scheduler, or about any decision."""
+
+
+class SchedulerChange:
+    """The scheduler documents before and after a change. Checking them needs no cluster. Raises InputError."""
+
+    def __init__(
+        self, pairs: Sequence[ObjectEdit], scheduler_for: Sequence[str], third_party: Mapping[str, PluginFactory]
+    ) -> None:
+        self._pairs, self._scheduler_for, self._third_party = pairs, scheduler_for, third_party
+        self._old: list[SchedulerDocument] = []
+        self._new: list[SchedulerDocument] = []
+        self._gaps: list[Gap] = []
+        for pair in pairs:
+            self._new += documents_in(pair.new or {}, pair.source, third_party)
+            try:
+                self._old += documents_in(pair.old or {}, pair.source, third_party)
+            except InputError:
+                # The baseline cannot run it, and has warned. A change may repair it.
+                if pair.new is None:
+                    self._gaps.append(not_deleted([f"{pair.latest['kind']} in {pair.source}"]))
+        whole = [document for document in self._new if document.configuration is not None]
+        if len(whole) > 1:
+            raise InputError(whole[1].source, "", "kind", f"there may be only one {CONFIGURATION_KIND}")
+        self._whole = whole[0] if whole else None
+        self._profiles = {name: profile for document in self._new for name, profile in document.profiles.items()}
+        if scheduler_for and not self._profiles:
+            raise InputError("--scheduler-for", "", "", "needs a scheduler profile in -f")
+        self.notes = [note for document in self._new for note in document.notes]
+        self._serves_application = not scheduler_for and self._comes_with_application()
+        if self._serves_application and not self._old:
+            self.notes += [
+                f"the scheduler {name} takes only the pods that name it. Try it on others with {Term.SCHEDULER_FOR}"
+                for name in self._profiles
+                if name != DEFAULT_SCHEDULER_NAME
+            ]
+
+    def _comes_with_application(self) -> bool:
+        """Return whether the configuration is a ConfigMap among workloads that do not mount it, as in a chart."""
+        objects = [pair.new for pair in self._pairs if pair.new is not None]
+        holders = [
+            key_of(value).name
+            for value in objects
+            if value["kind"] == "ConfigMap" and documents_in(value, "", self._third_party)
+        ]
+        if not holders:
+            return False
+        for template in filter(None, map(template_in, objects)):
+            volumes = entries(at(template, "spec"), "volumes")
+            if not any(at(volume, "configMap").get("name") in holders for volume in volumes):
+                return True
+        return False
+
+    def added_to(self, change: Change, cluster: Sequence[Object]) -> Change:
+        """Return the change of the other objects with the scheduler's part. Raises InputError."""
+        if not (self._old or self._new or self._gaps):
+            return change
+        running = running_schedulers(cluster, self._third_party)
+        ended = self._ended(running)
+        inactive = {name for document in self._new if not document.is_active for name in document.profiles}
+        unserved = ended | (inactive - running.profiles.keys())
+        profiles = dict(self._profiles)
+        if DEFAULT_SCHEDULER_NAME in ended:
+            profiles[DEFAULT_SCHEDULER_NAME] = STOCK_PROFILE
+        periods = (document.hpa_sync_period for document in self._new if document.hpa_sync_period)
+        return replace(
+            change,
+            scheduler=self._configuration(running, profiles) if profiles else None,
+            scheduler_name=self._profile_to_try(change, cluster, ended, running),
+            scheduler_for=self._scheduler_for,
+            routes=self._routes(change, cluster),
+            kubernetes_versions=self._versions(running, cluster),
+            hpa_sync_period=next(periods, None),
+            gaps=[*change.gaps, *self._gaps, *self._orphans(unserved, cluster), *self._unsimulated_fields(cluster)],
+        )
+
+    def _ended(self, running: RunningSchedulers) -> set[str]:
+        """Return the scheduler names that have a profile today, and none after the change."""
+        replaced = {name for document in (*self._old, *self._new) for name in document.profiles if document.is_active}
+        for document in self._new:
+            if document.profile_name in running.routes:
+                replaced.add(running.routes[document.profile_name])
+            elif document.provider and document.provider.has_named_profiles:
+                replaced.update(running.kube_profiles)
+        return replaced - {name for document in self._new if document.is_active for name in document.profiles}
+
+    def _configuration(self, running: RunningSchedulers, profiles: dict[str, Object]) -> Object:
+        settings = running.kube_scheduler or {"apiVersion": API_VERSION, "kind": CONFIGURATION_KIND}
+        if self._whole is not None and self._whole.configuration is not None:
+            given = self._whole.configuration
+            if self._old or self._whole.provider:
+                settings = given
+            else:
+                settings = settings | {name: value for name, value in given.items() if name not in _OF_PROCESS}
+        default = {DEFAULT_SCHEDULER_NAME: STOCK_PROFILE} if running.profiles else {}
+        return {**settings, "profiles": sharing_a_queue({**default, **running.profiles, **profiles}.values())}
+
+    def _versions(self, running: RunningSchedulers, cluster: Sequence[Object]) -> dict[str, str]:
+        """Return the releases of the changed SchedulerProfiles, unless a run would use the same anyway."""
+        today = dict.fromkeys(running.worker_profiles, str(DEFAULT_VERSION)) | running.worker_versions
+        of_cluster = str(cluster_version(cluster) or DEFAULT_VERSION)
+        return {
+            name: str(document.kubernetes)
+            for document in self._new
+            for name in document.profiles
+            if document.kubernetes and str(document.kubernetes) != today.get(name, of_cluster)
+        }
+
+    def _routes(self, change: Change, cluster: Sequence[Object]) -> dict[str, str]:
+        """Return the routes of the changed SchedulerProfiles, as far as a namespace asks for them."""
+        routes = {document.profile_name: DEFAULT_SCHEDULER_NAME for document in (*self._old, *self._new)}
+        for document in self._new:
+            if document.profile_name and document.is_active:
+                routes[document.profile_name] = next(iter(document.profiles))
+        return {label: routes[label] for label in sorted(_labels([*cluster, *change.objects])) if label in routes}
+
+    def _profile_to_try(
+        self, change: Change, cluster: Sequence[Object], ended: Collection[str], running: RunningSchedulers
+    ) -> str:
+        """Return the profile that workloads are pointed at: a new one that nothing else sends pods to."""
+        own = [name for name in self._profiles if name != DEFAULT_SCHEDULER_NAME]
+        taken = {scheduler_name(template_in(value)) for value in chain(cluster, change.objects)}
+        taken.update(ended, *(document.profiles for document in self._old))
+        if change.objects or len(self._profiles) > 1:
+            # An idle profile of the cluster is tried only if it is the whole question.
+            taken.update(running.profiles)
+        labels, sets_labels = _labels(cluster), bool(_labels(change.objects))
+        for document in self._new:
+            if sets_labels or document.profile_name in labels:
+                taken.update(document.profiles)
+        unused = [name for name in own if name not in taken]
+        if not self._scheduler_for:
+            return unused[0] if len(unused) == 1 and not self._serves_application else ""
+        if len(unused or own) != 1:
+            message = "needs exactly one profile with a schedulerName of its own in -f"
+            raise InputError("--scheduler-for", "", "", message)
+        return (unused or own)[0]
+
+    def _orphans(self, unserved: set[str], cluster: Sequence[Object]) -> Iterator[Gap]:
+        """Yield a gap for each profile that workloads name, although it is removed, paused or a shadow."""
+        # Pods and ReplicaSets follow their workload, or got their scheduler from a namespace label.
+        after: dict[object, Object | None] = {
+            key_of(value): value
+            for value in cluster
+            if value["kind"] != "Pod" and not (value["kind"] in {"ReplicaSet", "Job"} and controller_key(value))
+        }
+        after.update((key_of(pair.latest), pair.new) for pair in self._pairs)
+        for name in sorted(unserved - {DEFAULT_SCHEDULER_NAME}):
+            users = [str(key) for key, value in after.items() if value and scheduler_name(template_in(value)) == name]
+            if users:
+                reason = f"no Active profile serves {name}, so new pods of {some_of(users)} would stay Pending"
+                yield new_gap("deletion-not-simulated", reason, remedy="remove that schedulerName from them first")
+
+    def _unsimulated_fields(self, cluster: Sequence[Object]) -> Iterator[Gap]:
+        for pair in self._pairs:
+            provider = provider_of(pair.new)
+            if provider is None:
+                continue
+            live = next((value for value in cluster if provider_of(value) is provider), None)
+            old, new = at(pair.old or live, "spec"), at(pair.new, "spec")
+            # Without a base, a field that the manifest lacks stays as it is.
+            given = [name for name in provider.unsimulated if pair.old is not None or name in new]
+            changed = [name for name in given if _set_part(old.get(name)) != _set_part(new.get(name))]
+            if changed:
+                fields = [f"{provider.kind} {provider.object_name}: spec.{name}" for name in changed]
+                yield not_simulated_gap("field-not-simulated", fields)
+
+
+def _labels(objects: Sequence[Object]) -> set[str]:
+    """Return the SchedulerProfiles that the Namespaces among the objects ask for."""
+    return {profile_label(value) for value in objects if value["kind"] == "Namespace"} - {""}
+
+
+def _set_part(value: object) -> object:
+    """Return a value without its empty parts. OpenShift prints those, as in `policy: {name: ""}`."""
+    if isinstance(value, dict):
+        value = {name: part for name, part in value.items() if part}
+    return value or None

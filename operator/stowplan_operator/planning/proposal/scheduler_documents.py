@@ -1,0 +1,97 @@
+"""Read the documents that configure a scheduler: SchedulerProfiles, configurations and providers' settings."""
+
+from __future__ import annotations
+
+from collections.abc import Mapping
+from dataclasses import dataclass, field
+from typing import TYPE_CHECKING
+
+from stowplan_autoscaling.inputs.errors import InputError
+from stowplan_autoscaling.inputs.leaves import Object
+from stowplan_autoscaling.inputs.managed_schedulers import provider_of, read_setting
+from stowplan_autoscaling.inputs.managed_schedulers.provider import ControlPlane, Provider
+from stowplan_autoscaling.inputs.scheduler_files import find_configurations, profiles_by_name, upgraded
+from stowplan_autoscaling.loading.schema.kinds import Role, kind_of
+from stowplan_operator.snapshot.redaction import redacted_configuration
+from stowplan_scheduler.config import ConfigurationError, load_configuration
+from stowplan_scheduler.config.schema import CONFIGURATION_KIND
+
+if TYPE_CHECKING:
+    from stowplan_scheduler.framework.handle import PluginFactory
+    from stowplan_scheduler.versions import KubernetesVersion
+
+
+@dataclass(frozen=True, slots=True, kw_only=True)
+class SchedulerDocument:
+    """A valid document, with its profiles by schedulerName."""
+
+    source: str
+    profiles: dict[str, Object] = field(default_factory=dict)
+    configuration: Object | None = None
+    """The whole configuration, without credentials. A SchedulerProfile has none."""
+    provider: Provider | None = None
+    hpa_sync_period: str | None = None
+    profile_name: str = ""
+    """The metadata.name of a SchedulerProfile."""
+    kubernetes: KubernetesVersion | None = None
+    """The release by which the workers of a SchedulerProfile decide."""
+    is_active: bool = True
+    notes: tuple[str, ...] = ()
+
+
+def is_profile(value: Object) -> bool:
+    """Return whether the object is a SchedulerProfile."""
+    row = kind_of(str(value.get("kind")), str(value.get("apiVersion")))
+    return row is not None and row.role is Role.PROFILE
+
+
+def is_scheduler_document(value: Object) -> bool:
+    """Return whether the object becomes a part of the Simulation's spec, instead of being applied."""
+    return value["kind"] == CONFIGURATION_KIND or is_profile(value) or provider_of(value) is not None
+
+
+def documents_in(value: Object, source: str, third_party: Mapping[str, PluginFactory]) -> list[SchedulerDocument]:
+    """Return the object itself, or the configurations in a ConfigMap, or nothing. Raises InputError."""
+    if is_profile(value):
+        return [_of_profile(value, source, third_party)]
+    return [_of_configuration(found, source, third_party) for _, found in find_configurations(value, source)]
+
+
+def _of_profile(value: Object, source: str, third_party: Mapping[str, PluginFactory]) -> SchedulerDocument:
+    from stowplan_operator.resources import ProfileError, compile_for_simulation, read_profile
+
+    try:
+        profile = read_profile(value)
+        compiled = compile_for_simulation(profile, third_party)
+    except ProfileError as error:
+        raise InputError(source, value["kind"], error.problems[0].field, error.problems[0].message) from None
+    return SchedulerDocument(
+        source=source,
+        kubernetes=profile.spec.kubernetes,
+        profiles={profile.spec.scheduler_name: compiled},
+        profile_name=profile.name,
+        is_active=profile.spec.rollout.mode == "Active",
+    )
+
+
+def _of_configuration(value: Object, source: str, third_party: Mapping[str, PluginFactory]) -> SchedulerDocument:
+    from stowplan_scheduler.profiles import plugin_traits
+
+    provider = provider_of(value)
+    setting = ControlPlane(value) if provider is None else read_setting(provider, value, source)
+    if setting.configuration is None:
+        return SchedulerDocument(source=source, provider=provider, hpa_sync_period=setting.hpa_sync_period)
+    configuration, notes = upgraded(setting.configuration)
+    configuration = redacted_configuration(configuration)
+    try:
+        load_configuration(configuration, extra_plugins=plugin_traits(third_party))
+    except ConfigurationError as error:
+        raise InputError(source, CONFIGURATION_KIND, "", error.messages[0]) from None
+    return SchedulerDocument(
+        source=source,
+        profiles=profiles_by_name(configuration),
+        configuration=configuration,
+        provider=provider,
+        hpa_sync_period=setting.hpa_sync_period,
+        notes=tuple(f"{source}: {note}" for note in notes),
+    )
