@@ -104,9 +104,7 @@ class SchedulingChange:
 
 
 def scheduling_change(before: LoadedSimulation, after: LoadedSimulation) -> SchedulingChange | None:
-    """Return how a candidate schedules otherwise, or None if no rollout could change the nodes through that."""
-    if not all(side.pools and side.spec.supply.none is None for side in (before, after)):
-        return None
+    """Return how a candidate schedules otherwise, or None if no rollout could place a pod elsewhere."""
     records = records_between(before, after)
     of_scheduling = [record for record in records if _is_of_scheduling(record)]
     bearing = [record for record in records if record.bearing in {"capacity", "unknown"}]
@@ -138,9 +136,9 @@ def scheduling_change(before: LoadedSimulation, after: LoadedSimulation) -> Sche
             others.add(workload_of(now))
     if not moves:
         return None
-    old_jobs = _profiles_of_demand(before)
+    old_jobs = _profiles_of_arrivals(before)
     others.update(
-        name for name, new in _profiles_of_demand(after).items() if new != old_jobs.get(name) or new in rescored
+        name for name, new in _profiles_of_arrivals(after).items() if new != old_jobs.get(name) or new in rescored
     )
     resized = {name for record in rest if "template" in record.leaf.keys for name in record.workloads}
     # A LimitRange resizes pods too, and is no record of their workloads.
@@ -179,9 +177,9 @@ def _rescored_profiles(record: ChangeRecord, after: LoadedSimulation) -> set[str
     return set() if _SHARED_SCORING.isdisjoint(record.leaf.keys) else profile_names(after.scheduler)
 
 
-def _profiles_of_demand(loaded: LoadedSimulation) -> dict[str, str]:
-    """Return the profile of the Jobs that each entry of spec.demand creates, by their name in the results."""
-    profiles = {}
+def _profiles_of_arrivals(loaded: LoadedSimulation) -> dict[str, str]:
+    """Return the profile of the recorded one-off pods and of the Jobs of spec.demand, by their workload."""
+    profiles = {name: _profile_of(pod.value, pod.namespace, loaded) for name, pod in loaded.timeline.pods.values()}
     for entry in loaded.spec.demand:
         if entry.jobs is not None:
             template, namespace = at(entry.jobs.template, "spec", "template"), entry.jobs.namespace
