@@ -50,10 +50,11 @@ class Streams:
         return int.from_bytes(digest, "big")
 
 
-_STEP: Final = np.uint64(0x9E3779B97F4A7C15)
-_FIRST: Final = np.uint64(0xBF58476D1CE4E5B9)
-_SECOND: Final = np.uint64(0x94D049BB133111EB)
-_ONE, _11, _27, _30, _31 = (np.uint64(number) for number in (1, 11, 27, 30, 31))
+# These are arrays without dimensions, because numpy converts a scalar into one at each use.
+_STEP: Final = np.array(0x9E3779B97F4A7C15, np.uint64)
+_FIRST: Final = np.array(0xBF58476D1CE4E5B9, np.uint64)
+_SECOND: Final = np.array(0x94D049BB133111EB, np.uint64)
+_ONE, _11, _27, _30, _31 = (np.array(number, np.uint64) for number in (1, 11, 27, 30, 31))
 
 
 def uniforms(seed: Seeds, draw: npt.NDArray[np.int64]) -> npt.NDArray[np.float64]:

@@ -567,7 +567,9 @@ def _recording(
     columns |= backlogs
     table = np.column_stack(list(columns.values()))
     is_new = np.r_[True, (table[1:-1, 1:] != table[:-2, 1:]).any(axis=1), True]
-    return out.table("recorded.csv", list(columns), (map(quantity, row) for row in table[is_new].tolist()))
+    # Most of a day's half a million cells are the same few replica counts.
+    formatted = cache(quantity)
+    return out.table("recorded.csv", list(columns), (map(formatted, row) for row in table[is_new].tolist()))
 
 
 def candidate_of(change: Change, snapshot: Callable[[], LoadedSimulation], out: Output) -> dict[str, Any]:

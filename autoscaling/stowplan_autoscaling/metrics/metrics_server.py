@@ -43,6 +43,8 @@ API: Final = "resource"
 
 _DELAY_PER_NODE: Final = 8  # ms, delayPerSourceMs
 _LONGEST_DELAY: Final = 4000  # ms, maxDelayMs
+_READINGS_AHEAD: Final = 2048
+"""The delays of about this many readings of a node are drawn at once, which costs little more than drawing one."""
 _RESOURCES: Final = (CPU, MEMORY)
 
 
@@ -115,6 +117,10 @@ class MetricsServer:
         """The luck of their readings, by number."""
         self._node_count = 0
         self._lost: set[str] = set()
+        self._drawn: dict[int, Ints] = {}
+        """The delays of the next rounds, by round and number of node. They hold until a node comes or goes."""
+        self._present = np.zeros(1, np.bool_)
+        """Which nodes existed when those were drawn."""
         phase = config.phase
         if phase is None:
             phase = int(streams.uniform("metrics-server/phase") * config.resolution)
@@ -146,6 +152,7 @@ class MetricsServer:
         if name not in self._nodes:
             self._nodes[name] = self._node_count
             self._node_count += 1
+            self._drawn.clear()
             self._seeds = np.append(self._seeds, np.uint64(self._streams.own_seed("metrics-server/delay", name)))
         self._lost.discard(name)
 
@@ -157,6 +164,7 @@ class MetricsServer:
     def node_removed(self, name: str) -> None:
         """The node object is gone: nobody asks its kubelet."""
         self._nodes.pop(name, None)
+        self._drawn.clear()
         self._lost.discard(name)
 
     def pod_started(self, pod: ClusterPod, now: int, *, is_read: bool = True) -> None:
@@ -203,22 +211,31 @@ class MetricsServer:
     def _begin(self) -> _Round:
         """Plan a round: who is read when."""
         config, streams, number = self.config, self._streams, str(self._rounds)
-        nodes = np.fromiter(self._nodes.values(), np.int64, len(self._nodes))
-        delays = self._delays(nodes, np.array([self._rounds]))
-        read_at = np.full(self._node_count + 1, self._tick, np.int64)
-        answers = np.zeros(self._node_count + 1, np.bool_)
-        read_at[nodes], answers[nodes] = self._tick + delays, True
+        if self._rounds not in self._drawn:
+            self._draw_ahead()
+        read_at, answers = self._tick + self._drawn[self._rounds], self._present.copy()
+        last = self._tick
+        if self._lost:
+            lost = [self._nodes[name] for name in self._lost]
+            last = int(read_at[lost].max()) + config.request_timeout
+            answers[lost], read_at[lost] = False, self._tick
         if config.faults.missing > 0:
             for name, node in self._nodes.items():
-                answers[node] = not config.faults.is_missing(streams, "metrics-server", f"{name}#{number}")
-        lost = [self._nodes[name] for name in self._lost]
-        answers[lost] = False
-        last = int(read_at[answers].max(initial=self._tick))
-        if lost:
-            last = max(last, int(read_at[lost].max()) + config.request_timeout)
-        read_at[~answers] = self._tick
-        last = min(last, self._tick + config.resolution)
+                if config.faults.is_missing(streams, "metrics-server", f"{name}#{number}"):
+                    answers[node], read_at[node] = False, self._tick
+        last = min(max(last, read_at.item(read_at.argmax())), self._tick + config.resolution)
         return _Round(read_at, answers, last + config.faults.delay(streams, "metrics-server", number))
+
+    def _draw_ahead(self) -> None:
+        """Draw the delays of the present nodes for this round and the next ones."""
+        nodes, width = np.fromiter(self._nodes.values(), np.int64, len(self._nodes)), self._node_count + 1
+        # With few nodes, the rows would cost more than the draws.
+        rounds = self._rounds + np.arange(1 + _READINGS_AHEAD // max(width, 64))
+        delays = np.zeros((len(rounds), width), np.int64)
+        delays[:, nodes] = self._delays(nodes, rounds[:, None])
+        self._drawn = dict(zip(rounds.tolist(), delays, strict=True))
+        self._present = np.zeros(width, np.bool_)
+        self._present[nodes] = True
 
     def _delays(self, nodes: Ints, rounds: Ints) -> Ints:
         """How long after their ticks nodes are read."""

@@ -284,7 +284,10 @@ class UsageHistory:
         used, size = np.zeros(len(handles)), np.zeros(len(handles), np.int64)
         known = self._known(handles)
         if known.size:
-            marks = self._marks(int(min(a.min(), b.min())), int(max(a.max(), b.max())))
+            # The looks of a single load are one sorted row, which needs no marks to be searched.
+            marks = None
+            if len(self._last) > 1:
+                marks = self._marks(int(min(a.min(), b.min())), int(max(a.max(), b.max())))
             for start in range(0, known.size, _PART):
                 part = known[start : start + _PART]
                 used[part], size[part] = self._use(handles.take(part), a.take(part), b.take(part), marks)
@@ -297,7 +300,7 @@ class UsageHistory:
         load = self._load[handles]
         return true_at((handles != UNKNOWN) & (load != UNKNOWN) & (self._last[load] != _NEVER))
 
-    def _use(self, rows: Ints, a: Ints, b: Ints, marks: _Marks) -> tuple[Floats, Ints]:
+    def _use(self, rows: Ints, a: Ints, b: Ints, marks: _Marks | None) -> tuple[Floats, Ints]:
         end = self._moment(rows, b, marks)
         begin = self._told_cpu.take(rows)
         # Most questions begin where the last one ended.
@@ -312,13 +315,13 @@ class UsageHistory:
         found[nothing] = memory.take(end.high.take(nothing))
         return end.cpu - begin, np.rint(found).astype(np.int64)
 
-    def _moment(self, rows: Ints, t: Ints, marks: _Marks) -> _Moment:
+    def _moment(self, rows: Ints, t: Ints, marks: _Marks | None) -> _Moment:
         """How rows were at one moment each."""
         # Tables are read as if they were one row: that is quicker.
         times, slots, cpu = self._times.reshape(-1), self._slots.reshape(-1), self._cpu.reshape(-1)
         load = self._load.take(rows)
         first, last = load * self._times.shape[1], self._end.take(load)
-        following = marks.following(times, load, first, t)
+        following = times.searchsorted(t, "right") if marks is None else marks.following(times, load, first, t)
         after = np.minimum(np.maximum(following, first + 1), last)
         before = np.maximum(after - 1, first)
         start, end = times.take(before), times.take(after)
@@ -346,5 +349,5 @@ class UsageHistory:
 
 def _moved(table: NDArray[_Number], by: Ints) -> NDArray[_Number]:
     """Each row of a table moved to the left by so many places; what is on the right repeats the last entry."""
-    width = table.shape[1]
-    return np.take_along_axis(table, np.minimum(np.arange(width) + by[:, None], width - 1), axis=1)
+    height, width = table.shape
+    return table[np.arange(height)[:, None], np.minimum(np.arange(width) + by[:, None], width - 1)]
