@@ -59,7 +59,7 @@ def progress(
 
     columns = (TextColumn("{task.description}", markup=False), BarColumn(), TextColumn("{task.fields[text]}"))
     with Progress(*columns, console=Console(stderr=True), transient=True) as bar:
-        bar.add_task("", total=None, text="")
+        bar.add_task("preparing", total=None, text="")
         with _ticking(Display(bar, runs, left, quiet=False, faster=faster)) as display:
             yield display
 
@@ -123,26 +123,38 @@ class Display:
 
     def tick(self) -> None:
         """Show the time that the current step has left, or has taken if that is all that is known."""
-        elapsed = monotonic() - self._began
-        since, first_share = self._under_way or (self._began, 0.0)
-        watched, gained = monotonic() - since, self._share - first_share
-        left = watched / gained * (1 - self._share) if gained > 0 else 0.0
-        if self._count is None and monotonic() - self._last_progress > _STALLED:
-            # A run reports nothing while its transition is priced, and the estimate would only grow.
-            left = 0.0
-        timing = f"about {seconds(round(left))} left" if left >= 1 else f"{seconds(round(elapsed))} so far"
+        left, watched = self._estimate()
+        timing = self._timing(left)
         if (count := self._count) is not None:
             self._draw(*count, timing)
+        elif not 0 < self._share < 1:
+            self._draw(self._with_budget(self._status), 0, 0, timing)
         if monotonic() - self._logged >= _SILENCE:
             self.log(f"{self._status}, {timing}")
         if self._faster and left > _LONG and watched >= _SILENCE:
             advice, self._faster = self._faster, ""
             self.note(f"this step needs about {seconds(round(left))} more; to shorten it, {advice}")
 
+    def _estimate(self) -> tuple[float, float]:
+        """Return the seconds that the current step has left, or 0 if unknown, and for how long its pace was watched."""
+        since, first_share = self._under_way or (self._began, 0.0)
+        watched, gained = monotonic() - since, self._share - first_share
+        # A run reports nothing while its transition is priced, and the estimate would only grow.
+        is_stalled = self._count is None and monotonic() - self._last_progress > _STALLED
+        if is_stalled or gained <= 0:
+            return 0.0, watched
+        return watched / gained * (1 - self._share), watched
+
+    def _timing(self, left: float) -> str:
+        if left >= 1:
+            return f"about {seconds(round(left))} left"
+        return f"{seconds(round(monotonic() - self._began))} so far"
+
     def step(self, text: str, runs: int) -> None:
         """Announce a step and the number of its runs."""
         self._title, self._runs, self._began, self._shares = text, runs, monotonic(), {}
         self._status, self._share, self._count, self._under_way = text, 0.0, None, None
+        self._reused = 0
         if runs:
             text += " (1 run)" if runs == 1 else f" ({runs} runs)"
         self._draw(self._with_budget(text), 0, 0, "")
@@ -198,8 +210,9 @@ class Display:
     def _advance(self, title: str, share: float, text: str) -> None:
         elapsed = monotonic() - self._began
         self.pace = elapsed / share if share > 0 else 0.0
-        if self.pace and elapsed >= 1:
-            text += f"  ETA {seconds(round(self.pace - elapsed))}"
+        left, _ = self._estimate()
+        if left >= 1:
+            text += f"  ETA {seconds(round(left))}"
         self._draw(self._with_budget(title), share, 1, text)
 
     def _with_budget(self, text: str) -> str:
