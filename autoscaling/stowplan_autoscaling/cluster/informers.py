@@ -108,8 +108,8 @@ class Informers:
         """Pods by uid of their owner."""
         self.on_node: dict[str, dict[str, ClusterPod]] = {}
         """Pods by node."""
-        self.owned: dict[str, dict[str, Any]] = {}
-        """Other objects by uid of their controller: {uid: {key: object}}."""
+        self.owned: dict[str, dict[str, dict[str, Any]]] = {}
+        """Other objects by uid of their controller: {uid: {kind: {key: object}}}."""
 
     def start(self, server: ApiServer, feed: ChangeFeed) -> None:
         """Take what is there, sorted by key as a list request returns it, and watch from now on."""
@@ -141,9 +141,9 @@ class Informers:
             found = self.groups[owner_uid] = PodGroup()
         return found
 
-    def children(self, owner_uid: str) -> dict[str, Any]:
-        """The objects other than pods that an object controls, by key. Not to be changed."""
-        return self.owned.get(owner_uid, {})
+    def children(self, owner_uid: str, kind: str) -> dict[str, Any]:
+        """Return the objects of one kind, other than Pod, that an object controls, by key. Not to be changed."""
+        return self.owned.get(owner_uid, {}).get(kind, {})
 
     def pods_on(self, node: str) -> dict[str, ClusterPod]:
         """The pods of a node by key. Not to be changed."""
@@ -195,7 +195,7 @@ class Informers:
         self._cache[kind][key] = new
         self.seen[kind] = new.version
         if new.metadata.owner_references:
-            self._index_owned(key, new, new)
+            self._index_owned(kind, key, new, new)
 
     def _changed(self, change: Change) -> None:
         kind, old, new, what = change.kind, change.old, change.new, change.type
@@ -218,7 +218,7 @@ class Informers:
         if kind == "Pod":
             self._index_pod(key, old, new)
         elif (new if new is not None else old).metadata.owner_references:
-            self._index_owned(key, old, new)
+            self._index_owned(kind, key, old, new)
 
     def _index_pod(self, key: str, old: ClusterPod | None, new: ClusterPod | None) -> None:
         pod = new or old
@@ -247,11 +247,11 @@ class Informers:
             if not held:
                 del self.on_node[node]
 
-    def _index_owned(self, key: str, old: Any, new: Any) -> None:
+    def _index_owned(self, kind: str, key: str, old: Any, new: Any) -> None:
         obj = new if new is not None else old
         for owner in obj.metadata.owner_references:
             if owner.controller:
-                held = self.owned.setdefault(owner.uid, {})
+                held = self.owned.setdefault(owner.uid, {}).setdefault(kind, {})
                 if new is None:
                     held.pop(key, None)
                 else:

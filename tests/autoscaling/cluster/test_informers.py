@@ -198,11 +198,12 @@ def test_objects_are_found_by_their_controller() -> None:
         stored = world.server.get("ReplicaSet", f"default/{name}")
         world.server.put("ReplicaSet", replace(stored, metadata=replace(stored.metadata, owner_references=(owner,))))
     world.run(1)
-    assert list(world.informers.children("u")) == ["default/a"]
-    assert world.informers.children("other") == {}
+    assert list(world.informers.children("u", "ReplicaSet")) == ["default/a"]
+    assert world.informers.children("other", "ReplicaSet") == {}
+    assert world.informers.children("u", "Job") == {}
     world.server.remove("ReplicaSet", "default/a")
     world.run(2)
-    assert world.informers.children("u") == {}
+    assert world.informers.children("u", "ReplicaSet") == {}
 
 
 STATES = st.tuples(

@@ -63,8 +63,10 @@ class GarbageCollector:
 
     def sync(self, uid: str) -> Steps | None:
         """Delete what an owner that is gone has left, the oldest first."""
-        group, children = self._informers.groups.get(uid), self._informers.children(uid)
-        dependents = [*(group.pods.values() if group is not None else ()), *children.values()]
+        group = self._informers.groups.get(uid)
+        dependents = list(group.pods.values()) if group is not None else []
+        for children in self._informers.owned.get(uid, {}).values():
+            dependents += children.values()
         return self._delete(dependents) if dependents else None
 
     def _delete(self, dependents: list[Any]) -> Steps:

@@ -190,7 +190,7 @@ class ReplicaSetController:
         owner = controller_of(replica_set.metadata)
         if owner is None:
             return []
-        siblings = self._informers.children(owner.uid).values()
+        siblings = self._informers.children(owner.uid, "ReplicaSet").values()
         return [pod for sibling in siblings for pod in self._informers.group(sibling.metadata.uid).active_pods.values()]
 
     # ---- status ------------------------------------------------------------------------------

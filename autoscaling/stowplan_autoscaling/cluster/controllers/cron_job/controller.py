@@ -73,7 +73,7 @@ class CronJobController:
         found: CronJob | None = self._informers.get(KIND, key)
         if found is None:
             return None
-        held = self._informers.children(found.metadata.uid)
+        held = self._informers.children(found.metadata.uid, "Job")
         jobs = tuple(held[name] for name in sorted(held))
         return self._sync(key, CronJobSync(self._kernel, self._client, self._zone, found, jobs))
 

@@ -72,7 +72,7 @@ class DaemonSetSync:
 
     def steps(self) -> Steps:
         """The whole sync. Raises ApiError."""
-        held = tuple(self._informers.children(self._set.metadata.uid).values())
+        held = tuple(self._informers.children(self._set.metadata.uid, "ControllerRevision").values())
         found = yield from history.construct(self._client, self._set, held)
         if not self._expectations.are_satisfied(self._key, self._kernel.now):
             yield from self._update_status(found.digest, observed=False)

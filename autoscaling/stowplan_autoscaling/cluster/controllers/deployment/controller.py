@@ -85,7 +85,7 @@ class DeploymentController:
             return None
         if self._needs_nothing(key):
             return None
-        held = tuple(self._informers.children(deployment.metadata.uid).values())
+        held = tuple(self._informers.children(deployment.metadata.uid, "ReplicaSet").values())
         return self._sync(key, deployment, held)
 
     def _needs_nothing(self, key: str) -> bool:
@@ -100,7 +100,7 @@ class DeploymentController:
         deployment: Deployment | None = self._informers.get(KIND, key)
         if deployment is None or settled.version != deployment.version:
             return False
-        if replica_sets != tuple(self._informers.children(deployment.metadata.uid).values()):
+        if replica_sets != tuple(self._informers.children(deployment.metadata.uid, "ReplicaSet").values()):
             return False
         # What is stored may be newer than what is seen: then even a sync that changes nothing may be refused.
         if self._client.server.find(KIND, key) is not deployment:

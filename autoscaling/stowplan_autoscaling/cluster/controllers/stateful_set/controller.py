@@ -67,7 +67,10 @@ class StatefulSetController:
             self._settled.pop(key, None)
             return None
         uid = found.metadata.uid
-        group, revisions = self._informers.group(uid), tuple(self._informers.children(uid).values())
+        group, revisions = (
+            self._informers.group(uid),
+            tuple(self._informers.children(uid, "ControllerRevision").values()),
+        )
         versions = (found.version, group.version, *(each.version for each in revisions))
         if self._settled.get(key) == versions:
             return None
