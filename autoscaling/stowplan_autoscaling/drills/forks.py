@@ -4,10 +4,8 @@ from __future__ import annotations
 
 import gc
 import os
-import pickle
 import signal
 import sys
-import traceback
 import warnings
 from collections import deque
 from collections.abc import Callable, Generator, Iterator, Sequence
@@ -17,7 +15,7 @@ from pathlib import Path
 from typing import TYPE_CHECKING, Final, NamedTuple, NoReturn
 
 from stowplan_autoscaling.experiment.executors.cell import Cell, CellResult, folder_of, run_cell
-from stowplan_autoscaling.experiment.executors.executor import Done, Listener, Load, WorkerLostError
+from stowplan_autoscaling.experiment.executors.executor import Done, Listener, Load, WorkerLostError, sendable
 from stowplan_autoscaling.experiment.executors.local import POLL
 
 if TYPE_CHECKING:
@@ -97,9 +95,7 @@ class Forks:
                 result = run_cell(loaded, folder, stop=lambda: os.getppid() != parent, settled=self._settled)
             pipe.send(result)
         except Exception as error:  # noqa: BLE001 - the parent raises it
-            sent = _picklable(error)
-            sent.add_note(traceback.format_exc())
-            pipe.send(sent)
+            pipe.send(sendable(error))
         finally:
             os._exit(0)
 
@@ -148,12 +144,3 @@ def _own_output() -> Iterator[None]:
             stack.enter_context(redirect_stdout(stream))
             stack.enter_context(redirect_stderr(stream))
         yield
-
-
-def _picklable(error: Exception) -> Exception:
-    """Return the error, or one with its text if it would not arrive in the parent."""
-    try:
-        pickle.loads(pickle.dumps(error))  # noqa: S301 - its own bytes
-    except Exception:  # noqa: BLE001 - pickle raises whatever the class does
-        return RuntimeError(f"{type(error).__name__}: {error}")
-    return error

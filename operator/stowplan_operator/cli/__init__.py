@@ -15,7 +15,7 @@ import click
 
 from stowplan_scheduler import __version__
 
-from .application import Application, CommandSource, ignore_lost_log
+from .application import Application, CommandSource, explaining_crashes, ignore_lost_log
 from .options.full_help import full_help_option
 
 _SECTIONS = {
@@ -78,10 +78,12 @@ def main() -> None:
     ignore_lost_log()
     # Python would otherwise search all objects of the cluster for garbage before the prompt returns.
     atexit.register(gc.freeze)
-    cli(prog_name="stowplan")
+    with explaining_crashes():
+        cli(prog_name="stowplan")
 
 
 def kubectl_plugin() -> None:
     """Run the entry point `kubectl-stowplan`, which kubectl starts for `kubectl stowplan`."""
     ignore_lost_log()
-    cli(prog_name="kubectl stowplan")
+    with explaining_crashes():
+        cli(prog_name="kubectl stowplan")

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import os
 import sys
+import traceback
 from collections.abc import Iterator, Sequence
 from contextlib import contextmanager
 from dataclasses import dataclass
@@ -15,6 +16,7 @@ from typing import IO, Any, NoReturn
 import click
 
 from stowplan_autoscaling.text.one_line import one_line
+from stowplan_scheduler import __version__
 
 from .options.full_help import wants_full_help
 
@@ -145,6 +147,23 @@ class Application(click.Group):
             click.echo(f"stowplan: error: {one_line(where)}: cannot be written: {failure.strerror}", err=True)
             code = Failure.exit_code
         sys.exit(code if isinstance(code, int) else 0)
+
+
+@contextmanager
+def explaining_crashes() -> Iterator[None]:
+    """Print an unexpected exception as Python does, and say below it that it is no answer."""
+    try:
+        yield
+    except MemoryError:
+        Failure("out of memory; the command has no result").show()
+        sys.exit(Failure.exit_code)
+    except Exception:  # noqa: BLE001 - the program ends here
+        traceback.print_exc()
+        Failure(
+            f"this is a bug in Stowplan {__version__}, and no verdict on your cluster or your change. "
+            "Please report it with the command and the traceback above"
+        ).show()
+        sys.exit(Failure.exit_code)
 
 
 class _Log(FileIO):

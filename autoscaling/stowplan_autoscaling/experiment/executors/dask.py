@@ -178,6 +178,8 @@ class _Session:
             return WorkerLostError(f"workers of {self._address} died repeatedly while running {cell}; out of memory?")
         if isinstance(error, ImportError):
             return ExecutorError(f"a worker of {self._address} has no compatible Stowplan: {error}")
+        if isinstance(error, Exception) and not isinstance(error, OSError | MemoryError):
+            return error.with_traceback(future.traceback())
         return ExecutorError(f"a worker of {self._address} could not run {cell}: {type(error).__name__}: {error}")
 
     def _look(self) -> int:

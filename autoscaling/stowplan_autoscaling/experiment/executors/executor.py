@@ -2,6 +2,8 @@
 
 from __future__ import annotations
 
+import pickle
+import traceback
 from collections.abc import Callable, Generator, Sequence
 from typing import TYPE_CHECKING, NamedTuple, Protocol
 
@@ -24,6 +26,17 @@ class WorkerLostError(RuntimeError):
 
 class ExecutorError(RuntimeError):
     """The place where runs should go cannot be used."""
+
+
+def sendable(error: Exception) -> Exception:
+    """Return a worker's error in a form that its parent can receive and raise, with the traceback as a note."""
+    frames = "".join(traceback.format_exception(error)).rstrip()
+    try:
+        pickle.loads(pickle.dumps(error))  # noqa: S301 - its own bytes
+    except Exception:  # noqa: BLE001 - pickle raises whatever the class does
+        error = RuntimeError(f"{type(error).__name__}: {error}")
+    error.add_note(frames)
+    return error
 
 
 class Listener(Protocol):

@@ -20,7 +20,7 @@ from stowplan_autoscaling.free_memory import free_memory
 from stowplan_autoscaling.kernel import MINUTE
 
 from .cell import Cell, CellResult, folder_of, run_cell
-from .executor import Done, Listener, Load, WorkerLostError
+from .executor import Done, Listener, Load, WorkerLostError, sendable
 
 if TYPE_CHECKING:
     from multiprocessing.connection import Connection
@@ -119,6 +119,10 @@ def _news(workers: Sequence[_Worker], listener: Listener) -> Iterator[Done]:
     for pipe in connection.wait(list(busy), timeout=POLL):
         worker = busy[pipe]  # type: ignore[index]
         message = worker.receive()
+        if isinstance(message, MemoryError):
+            raise WorkerLostError(f"the process that ran {worker.cell} is out of memory; --jobs 1 needs less of it")
+        if isinstance(message, Exception):
+            raise message
         if isinstance(message, CellResult):
             cell = worker.cell
             worker.cell = None
@@ -151,7 +155,7 @@ class _Worker:
             raise self._lost() from None
 
     def receive(self) -> Any:
-        """Its next message: a share or a CellResult. Raises WorkerLostError."""
+        """Its next message: a share, a CellResult or what its run raised. Raises WorkerLostError."""
         try:
             return self.pipe.recv()
         except (EOFError, OSError):
@@ -214,7 +218,12 @@ def _serve(pipe: Connection, prepare: Prepare | None) -> None:
                 # A finished run is full of reference cycles, and `prepare` may have made collections rare.
                 gc.collect()
                 link = _Link(pipe)
-                pipe.send(run_cell(loaded, folder, progress=link.progress, stop=link.is_to_stop))
+                try:
+                    result = run_cell(loaded, folder, progress=link.progress, stop=link.is_to_stop)
+                except Exception as error:  # noqa: BLE001 - the parent raises it
+                    pipe.send(sendable(error))
+                else:
+                    pipe.send(result)
 
 
 class _Link:

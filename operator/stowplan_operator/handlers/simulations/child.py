@@ -125,7 +125,10 @@ async def _run(request: Request, folder: str, max_disk: int, tell: Callable[[str
     log.warning("a simulation crashed", extra={"code": process.returncode, "stderr": errors[-4000:].decode("latin-1")})
     if process.returncode in _OUT_OF_MEMORY or b"MemoryError" in errors:
         raise out_of_memory(request.memory)
-    raise RunError(RUN_FAILED, f"its process ended with code {process.returncode}; the operator's log has the details")
+    message = f"its process ended with code {process.returncode}; the operator's log has the details"
+    if b"Traceback (most recent call last)" in errors:
+        message += ". This is a bug in Stowplan, and no verdict"
+    raise RunError(RUN_FAILED, message)
 
 
 def _progress(folder: str) -> str:
