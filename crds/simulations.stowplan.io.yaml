@@ -30,7 +30,7 @@ spec:
       jsonPath: .status.summary.state
     - name: OUTCOME
       type: string
-      jsonPath: .status.summary.outcome
+      jsonPath: .status.summary.headline
     - name: SAVES/MONTH
       type: string
       jsonPath: .status.summary.saving
@@ -5242,6 +5242,10 @@ spec:
                     description: The reason of Ready, or Queued or Running during a later run.
                     type: string
                     maxLength: 64
+                  headline:
+                    description: That of lastResult, for a change that is not applied yet. Otherwise it equals outcome.
+                    type: string
+                    maxLength: 16
                   outcome:
                     description: 'That of lastResult. For a review: NeedsRepair, HasAdvice or NoAdvice. For an undo: that
                       of its payback.'
@@ -5539,6 +5543,11 @@ spec:
                     description: The number of drills by status, the worst first.
                     type: string
                     maxLength: 128
+                  headline:
+                    description: 'The word that the message begins with: NoHarm, Caution, NotEvaluated or Harm. Of several
+                      candidates, it is that of the best one, or else the worst word.'
+                    type: string
+                    maxLength: 16
                   outcome:
                     description: 'The worst outcome of the candidates. With Applied or PartlyApplied, the other fields keep
                       the answer from before, except for an undo. Absent: nothing is changed.'
@@ -5570,6 +5579,10 @@ spec:
                           description: NoHarm, Harm or NotEvaluated; Applied if it never had an answer.
                           type: string
                           maxLength: 16
+                        headline:
+                          description: 'The word that its headline begins with: NoHarm, Caution, NotEvaluated or Harm.'
+                          type: string
+                          maxLength: 16
                         changes:
                           description: What it changes, as old and new values.
                           type: array
@@ -5579,7 +5592,8 @@ spec:
                           maxItems: 10
                           x-kubernetes-list-type: atomic
                         savingPerMonth:
-                          description: 'Negative if it costs more, and 0 within noise. Absent: not known.'
+                          description: 'As the headline states it: negative if it costs more, and 0 if unclear. Absent: not
+                            known.'
                           type: string
                           maxLength: 32
                         savingDoubt:

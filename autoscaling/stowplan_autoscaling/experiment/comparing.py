@@ -12,6 +12,7 @@ from stowplan_autoscaling.spec.errors import some_of
 from .aggregation.assembling import report_of
 from .amounts import counted
 from .comparison import COMPARISON_FILE, ComparisonReport, Ruling
+from .concluding import concluded
 from .confidence.backtest import backtest_of
 from .executors.cell import COMPLETE, FAILED, Cell, folder_of
 from .executors.executor import Executor, Listener, Silent
@@ -78,12 +79,19 @@ def compare(
             report = report_of(
                 plan, runner.found, None, report.backtest, checked=checked, rehearsals=profiles.rehearsals
             )
-            write_comparison(report, root)
+            report = _stored(report, root)
         if try_fixes is not None and report.is_complete:
-            report = try_fixes(report)
-            write_comparison(report, root)
+            report = _stored(try_fixes(report), root)
         write_fix_patches(report, plan.first, root)
         return report
+
+
+def _stored(report: ComparisonReport, root: str) -> ComparisonReport:
+    """Write and return a comparison. That of a small run gets its outcomes later, when its price has been checked."""
+    if report.scope.is_whole_cluster:
+        report = concluded(report)
+    write_comparison(report, root)
+    return report
 
 
 def _for_idle_cores(plan: Plan, runner: Runner, executor: Executor) -> list[Cell]:
@@ -143,7 +151,7 @@ def _compare(
         judged = {cell: found[cell] for cell in plan.runs if cell in found}
         backtest = backtest_of(plan.first, _baseline_runs(plan, root, found))
         report = report_of(plan, judged, stopped, backtest, rehearsals=profiles.rehearsals)
-        write_comparison(report, root)
+        report = _stored(report, root)
     if failures:
         raise Failures(failures, report)
     return report

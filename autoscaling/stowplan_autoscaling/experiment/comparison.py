@@ -38,6 +38,9 @@ CURVE_POINTS: Final = 120
 Better = Literal["lower", "higher", ""]
 Outcome = Literal["better", "worse", "no difference"]
 Doubt = Literal["", "backtest", "noise"]
+OutcomeWord = Literal["No harm found", "Caution", "Harm", "Not evaluated"]
+CautionKind = Literal["side-effect", "poor-replay", "no-effect"]
+CostDoubt = Literal["", "backtest", "small-saving", "noise", "few-seeds"]
 RulingKind = Literal["harm", "undecided", "price", "noise"]
 Status = Literal[
     "recommended",
@@ -151,6 +154,69 @@ class WorkloadEffect(ReportPart, frozen=True, kw_only=True):
     doubt: Doubt = ""
 
 
+class StatedCost(ReportPart, frozen=True, kw_only=True):
+    """The change of the monthly cost as the headline states it. It is 0 unless the runs show a clear difference."""
+
+    monthly: float
+    """Negative for a saving. It lacks the digits in which the seeds differ, and `is_rounded` then says so."""
+    share: float | None
+    is_rounded: bool = False
+    doubt: CostDoubt = ""
+
+
+class GatedRise(ReportPart, frozen=True, kw_only=True):
+    """A rise of the cost that a cost gate reads. `monthly` is None without prices, and `share` for a free baseline."""
+
+    basis: Literal["difference", "requests", "rebuilt", "releases", "replay"]
+    monthly: float | None
+    share: float | None
+
+
+class SideEffectReport(ReportPart, frozen=True, kw_only=True):
+    """Something that gets worse without being harm. Unless it `lasts`, it ends once pods and nodes are replaced."""
+
+    kind: Literal["ruling", "evictions", "unused-commitment", "undrained-nodes"]
+    lasts: bool = True
+    is_decided: bool = True
+    """If false, every seed shows it, but the seeds are too few to rule out chance."""
+    ruling: Ruling | None = None
+    amount: float = 0.0
+    """The added evictions, the monthly spend or the number of nodes."""
+    by_workload: dict[str, float] = {}
+    """The added evictions of each workload."""
+
+
+class CandidateOutcome(ReportPart, frozen=True, kw_only=True):
+    """What a candidate comes to. The screen, the comment, the report, the status and the gates all read this."""
+
+    word: OutcomeWord
+    cost: StatedCost | None = None
+    """None if the runs do not tell what the candidate costs."""
+    side_effects: tuple[SideEffectReport, ...] = ()
+    cautions: tuple[CautionKind, ...] = ()
+    """The reasons for "Caution", the worst first."""
+    gated_statuses: tuple[str, ...] = ()
+    """What --fail-on holds against the candidate."""
+    gated_rises: tuple[GatedRise, ...] = ()
+
+
+class CostObjection(ReportPart, frozen=True, kw_only=True):
+    """Why a candidate fails a cost gate, as a clause such as "costs 23% more, and the limit is 5%"."""
+
+    candidate: str
+    text: str
+    excess: str = ""
+    """By how much the limit is passed, such as "150 USD a month"."""
+
+
+class FailedGate(ReportPart, frozen=True, kw_only=True):
+    """The conditions of --fail-on that an answer meets, and what --max-cost-increase holds against it."""
+
+    conditions: tuple[str, ...] = ()
+    cost_limit: str = ""
+    cost_objections: tuple[CostObjection, ...] = ()
+
+
 class CandidateReport(ReportPart, frozen=True, kw_only=True):
     """A candidate. `metrics`: by the name of the metric; a metric that it has no number for is left out.
 
@@ -185,6 +251,10 @@ class CandidateReport(ReportPart, frozen=True, kw_only=True):
     """The monthly price of the committed machines that do not run, as the median over the seeds."""
     after_releases: AfterReleases | None = None
     """Set if a replay cannot judge its profile. `metrics` stay the replay's, while its differences in cost use this."""
+    evictions: dict[str, float] = {}
+    """The evicted pods of each workload, as the mean over the seeds."""
+    outcome: CandidateOutcome | None = None
+    """The baseline has none."""
 
     def predicted(self, metric: str) -> Band | None:
         """Return the values of a metric, or None if the candidate has none of its own."""
@@ -280,7 +350,7 @@ class VerdictReport(ReportPart, frozen=True, kw_only=True):
 
     recommended: the best candidate that meets all limits and is better than the baseline (docs/compare.md); else the
     baseline, if it meets the limits; else "". passes: whether there is a candidate that meets all limits; None without
-    limits. summary: one sentence; lines: one sentence for each candidate. ranking: all candidates, the best first.
+    limits. summary: the headline; lines: one sentence for each candidate. ranking: all candidates, the best first.
     """
 
     recommended: str
@@ -389,6 +459,7 @@ class ComparisonReport(ReportPart, frozen=True, kw_only=True):
     """The nodes and pods among `only`."""
     notes: tuple[Note, ...] = ()
     """The records that `assumptions` are made from. The decisive ones are the `premises`."""
+    failed_gate: FailedGate | None = None
 
     def selects(self, name: str) -> bool:
         """Return whether the answer is about an object, such as "Deployment shop/web"."""
@@ -402,5 +473,11 @@ class ComparisonReport(ReportPart, frozen=True, kw_only=True):
 
 
 def read_comparison(data: bytes) -> ComparisonReport:
-    """The report from its JSON. Raises msgspec.ValidationError."""
-    return msgspec.json.decode(data, type=ComparisonReport)
+    """Return the report in a comparison.json, with outcomes even if it has none. Raises msgspec.ValidationError."""
+    # The rules import these records.
+    from .judging.candidate_outcome import with_outcomes
+
+    report = msgspec.json.decode(data, type=ComparisonReport)
+    if any(candidate.outcome is not None for candidate in report.candidates):
+        return report
+    return with_outcomes(report)

@@ -31,6 +31,9 @@ class Term(Enum):
     NAMESPACE = "--namespace", "spec.change.namespace"
     SCHEDULER_FOR = "--scheduler-for", "`stowplan plan --scheduler-for`"
 
+    FAIL_ON = "--fail-on", "spec.change.failOn"
+    MAX_COST_INCREASE = "--max-cost-increase", "spec.change.maxCostIncrease"
+
     HISTORY = "--history", "spec.duration"
     WINDOW = "--end, --history", "spec.duration"
     DURATION = "--end, --history", "spec.duration", "--end, --history, spec.duration"

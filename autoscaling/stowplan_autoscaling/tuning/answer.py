@@ -9,7 +9,8 @@ from typing import Final
 
 from stowplan_autoscaling.ecosystem.real_names import RealNames
 from stowplan_autoscaling.experiment.amounts import money
-from stowplan_autoscaling.experiment.wording.parts import backtest_sentence, is_poor
+from stowplan_autoscaling.experiment.judging.candidate_outcome import is_poor
+from stowplan_autoscaling.experiment.wording.parts import backtest_sentence
 from stowplan_autoscaling.inputs.keys import Key
 from stowplan_autoscaling.spec.option_terms import WRITTEN_NAME
 from stowplan_autoscaling.text.blocks import Answer, Block, Cell, Column, Listing, Paragraph, Table

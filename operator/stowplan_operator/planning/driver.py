@@ -17,11 +17,12 @@ import msgspec
 
 from stowplan_autoscaling.experiment.aggregation.reviewing import with_figures
 from stowplan_autoscaling.experiment.comparison import ComparisonReport, Scope
+from stowplan_autoscaling.experiment.concluding import concluded
 from stowplan_autoscaling.experiment.storage.directory import claimed
 from stowplan_autoscaling.experiment.storage.writing import write_comparison
 from stowplan_autoscaling.inputs.errors import InputError
 
-from .gate import cost_objections, statuses_of, tripped
+from .gate import cost_objections, failed_gate, statuses_of, tripped
 from .proposal.change import Proposal, ProposedChange
 from .question import Answer, Listener, Question, TuningAnswer, TuningOptions
 from .without_runs import write_answer
@@ -177,7 +178,6 @@ class _Driver:
 
         loaded = self.loaded(source)
         report = self.without_replay(loaded, present)
-        write_comparison(report, self._results)
         write_fix_patches(report, loaded.first, self._results)
         return self._judged(report)
 
@@ -269,7 +269,7 @@ class _Driver:
             if not report.is_complete:
                 return self._judged(report)
             if written.decided is not None:
-                report = with_figures(written.decided, report)
+                report = concluded(with_figures(written.decided, report))
                 write_comparison(report, self._results)
             return self._judged(report, self._drilled(written.source))
         except InputError as error:
@@ -401,13 +401,19 @@ class _Driver:
             return Rehearsal(runs, question.drills).run()
 
     def _judged(self, report: ComparisonReport, drills: DrillReport | None = None) -> Answer:
+        """Store the final comparison with its outcomes and with what its gates hold against it, and return both."""
+        report = concluded(report)
         statuses, limit = statuses_of(report), self._question.cost_limit
         if drills is not None:
             statuses += drills.statuses()
+        met = tripped(statuses, self._question.fail_on)
+        if report.is_complete:
+            report = msgspec.structs.replace(report, failed_gate=failed_gate(report, met, limit))
+            write_comparison(report, self._results)
         return Answer(
             report=report,
             results=self._results,
             drills=drills,
-            met=tripped(statuses, self._question.fail_on),
+            met=met,
             cost_objections=() if limit is None else cost_objections(report, limit.value, is_percent=limit.is_percent),
         )

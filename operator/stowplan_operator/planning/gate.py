@@ -5,15 +5,22 @@ A condition is a status with hyphens for its spaces, such as `not-evaluated`.
 
 from __future__ import annotations
 
-from collections.abc import Collection, Iterable, Iterator
+from collections.abc import Collection, Iterable, Iterator, Sequence
 from typing import Final, get_args
 
 from stowplan_autoscaling.experiment.amounts import money, share_of
-from stowplan_autoscaling.experiment.comparison import CandidateReport, ComparisonReport, Rank, Status
-from stowplan_autoscaling.experiment.judging.later_cost import cost_rulings
+from stowplan_autoscaling.experiment.comparison import (
+    ComparisonReport,
+    CostObjection,
+    FailedGate,
+    GatedRise,
+    Status,
+)
+from stowplan_autoscaling.experiment.judging.candidate_outcome import candidate_outcome
 from stowplan_autoscaling.experiment.judging.outcomes import COSTS
+from stowplan_autoscaling.experiment.judging.subject import Subject
 from stowplan_autoscaling.results.releases import ONCE_REPLACED
-from stowplan_autoscaling.results.review import RebuiltComparison
+from stowplan_autoscaling.spec.gate_conditions import CostLimit
 
 HARM: Final = "harm"
 NO_BACKTEST: Final = "no-backtest"
@@ -27,6 +34,13 @@ _ALSO: Final = {
     "failed": "degraded",
 }
 """A status also meets this wider condition, so that a gate on that condition does not let a worse result pass."""
+_BASES: Final = {
+    "difference": "",
+    "requests": " by its requests (the seeds disagree about its nodes)",
+    "rebuilt": " once pods and nodes are replaced",
+    "releases": f" {ONCE_REPLACED}",
+    "replay": " in the replay",
+}
 
 
 def _condition(status: str) -> str:
@@ -49,97 +63,66 @@ def tripped(statuses: Iterable[str], fail_on: Collection[str]) -> list[str]:
 
 
 def statuses_of(report: ComparisonReport, candidate: str | None = None) -> list[str]:
-    """Returns the statuses that a gate holds against one candidate, or against all but the baseline.
-
-    There can be several. A loss within the backtest error counts as a loss, so that a poor backtest excuses nothing. A
-    gap counts even where harm was found, because a gate that accepts this harm does not know the rest.
-    """
-    names = [each.name for each in report.candidates if each.name != report.baseline]
-    ranks = {each.candidate: each for each in report.verdict.ranking}
+    """Return the statuses that a gate holds against one candidate, or against all but the baseline."""
+    others = [side for side in report.candidates if side.name != report.baseline]
     needs_no_runs = report.review is not None and report.review.stage != "runs"
     statuses = [] if needs_no_runs or (report.backtest and report.backtest.totals) else [NO_BACKTEST]
-    if not names or not report.is_complete:
+    gated = [side for side in others if candidate in {None, side.name}]
+    if not gated or not report.is_complete:
         statuses.append(NOT_EVALUATED)
-    for name in names if candidate is None else [candidate]:
-        rank = ranks.get(name, Rank(candidate=name, status="no results"))
-        statuses += [rank.status, rank.face_value or rank.status]
-        if any(each.blocks for each in report.rulings_of(name)):
-            statuses.append(HARM)
-        if report.coverage is not None and report.coverage.gaps_of(name):
-            statuses.append(NOT_EVALUATED)
+    for side in gated:
+        statuses += candidate_outcome(Subject(report, side)).gated_statuses
     return statuses
+
+
+def failed_gate(report: ComparisonReport, met: Sequence[str], limit: CostLimit | None) -> FailedGate | None:
+    """Return why a comparison fails its gates, or None if it passes. `met` are the conditions that it meets."""
+    objections = () if limit is None else tuple(_objections(report, limit))
+    if not met and not objections:
+        return None
+    return FailedGate(conditions=tuple(met), cost_limit=_as_given(limit) if limit else "", cost_objections=objections)
 
 
 def cost_objections(report: ComparisonReport, limit: float, *, is_percent: bool) -> list[str]:
     """Return a line for each candidate whose cost rises by more than an amount a month, or than a percentage.
 
-    A rise that is noise passes, unless the candidate has a `gated_rise`. Without prices, node-hours stand for the cost,
-    and no rise is within an amount.
+    Without prices, node-hours stand for the cost, and no rise is within an amount.
     """
-    differences = {(each.candidate, each.metric): each for each in report.differences}
-    baseline = next((candidate.metrics for candidate in report.candidates if candidate.is_baseline), {})
-    lines = []
+    objections = _objections(report, CostLimit(limit, is_percent))
+    return [f"{objection.candidate} {objection.text}" for objection in objections]
+
+
+def _objections(report: ComparisonReport, limit: CostLimit) -> Iterator[CostObjection]:
     for candidate in report.candidates:
-        name = candidate.name
-        monthly = differences.get((name, "costPerMonth"))
-        difference = monthly or differences.get((name, "nodeHours"))
+        if candidate.is_baseline:
+            continue
         if candidate.metrics and candidate.metrics.keys().isdisjoint(COSTS):
-            is_simulated = not report.scope.is_whole_cluster and report.rulings_of(name, "harm")
-            reason = "the whole cluster did not run" if is_simulated else "the change is not evaluated"
-            lines.append(f"the cost of {name} is not known, because {reason}")
-        rebuilt = report.review.rebuilt_of(name) if report.review else None
-        if rebuilt and rebuilt.costs_more and _exceeds(rebuilt, limit, is_percent=is_percent):
-            (later,) = cost_rulings([rebuilt])
-            lines.append(f"{name} {later.text}, and the limit is {limit:g}{'%' if is_percent else ''}")
-        if monthly is not None:
-            stated = 0.0 if monthly.is_noise else monthly.median
-            lines += _profile_objections(report, candidate, stated, limit, is_percent=is_percent)
-        if difference is None:
-            continue
-        rise, share, basis = 0.0 if difference.is_noise else difference.median, difference.share, ""
-        if monthly is not None and candidate.gated_rise is not None:
-            rise, before = candidate.gated_rise, baseline["costPerMonth"].median
-            share = rise / before if before else None
-            if round(rise, 1) > round(monthly.median, 1):
-                basis = " by its requests (the seeds disagree about its nodes)"
-        if rise <= 0:
-            continue
-        if is_percent:
-            if share is None:
-                lines.append(f"{name} has a cost, and {report.baseline} has none")
-            elif round(100 * share, 2) > limit:
-                lines.append(f"{name} costs {share_of(share)} more{basis}, and the limit is {limit:g}%")
-        elif monthly is None:
-            lines.append(f"{name} needs more node-hours, and no node has a price: give prices, or a percentage")
-        elif round(rise, 1) > limit:
-            lines.append(f"{name} costs {money(rise, report.currency)} a month more{basis}, and the limit is {limit:g}")
-    return lines
+            is_simulated = not report.scope.is_whole_cluster and report.rulings_of(candidate.name, "harm")
+            reason = "the whole cluster did not run" if is_simulated else "it is not evaluated"
+            yield CostObjection(candidate=candidate.name, text=f"has a cost that is not known, because {reason}")
+        for rise in candidate_outcome(Subject(report, candidate)).gated_rises:
+            if objection := _objection(report, candidate.name, rise, limit):
+                yield objection
 
 
-def _profile_objections(
-    report: ComparisonReport, candidate: CandidateReport, stated: float, limit: float, *, is_percent: bool
-) -> Iterator[str]:
-    """Yield a line for each rise beyond the `stated` one and the limit, in the replay or after rehearsed releases."""
-    effect = candidate.after_releases
-    if effect is None:
-        return
-    today = next(side.metrics["costPerMonth"].median for side in report.candidates if side.is_baseline)
-    rises = (
-        (effect.rise, effect.share, ONCE_REPLACED),
-        (effect.replayed_rise, effect.replayed_rise / today if today else None, "in the replay"),
-    )
-    for rise, share, when in rises:
-        if round(rise, 1) <= max(round(stated, 1), 0):
-            continue
-        if is_percent and (share is None or round(100 * share, 2) > limit):
-            amount = "" if share is None else f"{share_of(share)} "
-            yield f"{candidate.name} costs {amount}more {when}, and the limit is {limit:g}%"
-        elif not is_percent and round(rise, 1) > limit:
-            amount = money(rise, report.currency)
-            yield f"{candidate.name} costs {amount} a month more {when}, and the limit is {limit:g}"
+def _objection(report: ComparisonReport, name: str, rise: GatedRise, limit: CostLimit) -> CostObjection | None:
+    when = _BASES[rise.basis]
+    if limit.is_percent:
+        if rise.share is None:
+            return CostObjection(candidate=name, text=f"has a cost{when}, and {report.baseline} has none")
+        over = round(100 * rise.share, 2) - limit.value
+        amount, excess = share_of(rise.share), f"{share_of(over / 100)} of today's cost"
+    else:
+        if rise.monthly is None:
+            text = f"needs more node-hours{when}, and no node has a price: give prices, or a percentage"
+            return CostObjection(candidate=name, text=text)
+        over = round(rise.monthly, 1) - limit.value
+        amount, excess = (f"{money(monthly, report.currency)} a month" for monthly in (rise.monthly, over))
+    if over <= 0:
+        return None
+    text = f"costs {amount} more{when}, and the limit is {_as_given(limit)}"
+    return CostObjection(candidate=name, text=text, excess=excess)
 
 
-def _exceeds(rebuilt: RebuiltComparison, limit: float, *, is_percent: bool) -> bool:
-    if is_percent:
-        return rebuilt.share is None or round(100 * rebuilt.share, 2) > limit
-    return rebuilt.rise is None or round(rebuilt.rise, 1) > limit
+def _as_given(limit: CostLimit) -> str:
+    return f"{limit.value:g}%" if limit.is_percent else f"{limit.value:g}"

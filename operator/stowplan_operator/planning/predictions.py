@@ -10,8 +10,8 @@ from msgspec.structs import replace
 from stowplan_autoscaling.edits.folders import UNDO_FOLDER
 from stowplan_autoscaling.edits.undo import RECORD_FILE, Prediction, read_record
 from stowplan_autoscaling.experiment.comparison import ComparisonReport
+from stowplan_autoscaling.experiment.judging.stated_cost import deciding_releases
 from stowplan_autoscaling.experiment.wording.parts import MONTHLY
-from stowplan_autoscaling.experiment.wording.profiles import deciding_releases
 from stowplan_autoscaling.results.folder import replace_file
 
 

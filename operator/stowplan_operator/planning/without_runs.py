@@ -10,6 +10,7 @@ from msgspec.structs import replace
 
 from stowplan_autoscaling.experiment.aggregation.reviewing import without_runs
 from stowplan_autoscaling.experiment.comparison import COMPARISON_FILE, RUNS_FOLDER, TABLE_FILE, ComparisonReport
+from stowplan_autoscaling.experiment.concluding import concluded
 from stowplan_autoscaling.experiment.storage.directory import claimed
 from stowplan_autoscaling.experiment.storage.writing import write_comparison
 from stowplan_autoscaling.fitting.directory import CURRENT, PROPOSED, SIMULATION_FILE, claim_directory
@@ -25,7 +26,7 @@ def answer_from(proposed: ProposedChange, review: Review) -> ComparisonReport:
     report = without_runs(
         review, proposed.gaps, proposed.warnings, name=WRITTEN_NAME, baseline=CURRENT, candidate=PROPOSED
     )
-    return replace(report, rollouts=proposed.rollouts)
+    return concluded(replace(report, rollouts=proposed.rollouts))
 
 
 def write_answer(proposed: ProposedChange, review: Review, results: str, lock: ExitStack) -> ComparisonReport:

@@ -135,7 +135,7 @@ KINDS: Final = (
         defaults=False,
         columns=(
             Column("STATE", ".status.summary.state"),
-            Column("OUTCOME", ".status.summary.outcome"),
+            Column("OUTCOME", ".status.summary.headline"),
             Column("SAVES/MONTH", ".status.summary.saving"),
             Column("FINDINGS", ".status.summary.findingCount", "integer"),
             _AGE,

@@ -57,9 +57,14 @@ class CandidateStatus(Part):
 
     name: str = needed("Name of the candidate; proposed for a change without alternatives.", max_length=63)
     outcome: str = needed("NoHarm, Harm or NotEvaluated; Applied if it never had an answer.", max_length=16)
+    headline: str = option(
+        "", "The word that its headline begins with: NoHarm, Caution, NotEvaluated or Harm.", max_length=16
+    )
     changes: _Lines = parts("What it changes, as old and new values.", max_length=MAX_ITEMS)
     saving_per_month: str | None = option(
-        None, "Negative if it costs more, and 0 within noise. Absent: not known.", max_length=32
+        None,
+        "As the headline states it: negative if it costs more, and 0 if unclear. Absent: not known.",
+        max_length=32,
     )
     saving_doubt: str = option("", "Why the saving may not be real.", max_length=LONGEST_TEXT)
 
@@ -158,6 +163,12 @@ class LastResult(RunResult):
 
     generation: int = needed("The metadata.generation that was run.", ge=0)
     drill_summary: str = option("", "The number of drills by status, the worst first.", max_length=128)
+    headline: str = option(
+        "",
+        "The word that the message begins with: NoHarm, Caution, NotEvaluated or Harm. Of several candidates, it is "
+        "that of the best one, or else the worst word.",
+        max_length=16,
+    )
     outcome: str = option(
         "",
         "The worst outcome of the candidates. With Applied or PartlyApplied, the other fields keep the answer from "
@@ -188,6 +199,9 @@ class Summary(Part):
     """The columns of `kubectl get`. They never show the answer to an earlier spec."""
 
     state: str = option("", "The reason of Ready, or Queued or Running during a later run.", max_length=64)
+    headline: str = option(
+        "", "That of lastResult, for a change that is not applied yet. Otherwise it equals outcome.", max_length=16
+    )
     outcome: str = option(
         "",
         "That of lastResult. For a review: NeedsRepair, HasAdvice or NoAdvice. For an undo: that of its payback.",

@@ -10,6 +10,7 @@ import msgspec
 from stowplan_autoscaling.experiment import ComparisonReport, Plan
 from stowplan_autoscaling.experiment.executors.cell import folder_of
 from stowplan_autoscaling.experiment.measures.run_tables import read_rows
+from stowplan_autoscaling.experiment.wording.answer import headline_of
 from stowplan_autoscaling.experiment.wording.parts import coverage_lines, warnings
 from stowplan_autoscaling.fitting.simulation import PROPOSED
 from stowplan_autoscaling.inputs.formats.amounts import HOURS_PER_MONTH
@@ -24,7 +25,7 @@ from stowplan_operator.planning.gate import NO_BACKTEST, NOT_EVALUATED, statuses
 from stowplan_operator.planning.question import Answer
 
 from .messages import COMPLETED, FAILED, INVALID, NO_LIMITS, PASSED, Outcome, RunError, Trial, price_key
-from .summary import headline_of, summary_of
+from .summary import summary_of
 
 _FAIL_ON: Final = {
     "NoWorse": ("worse", "trade-off", NOT_EVALUATED),
@@ -68,7 +69,7 @@ def _completed(report: ComparisonReport, predicted: str) -> Outcome:
     errors = [abs(each.error) for each in (report.backtest.totals if report.backtest else ()) if each.error is not None]
     return Outcome(
         reason=COMPLETED,
-        message=headline_of(report),
+        message=" ".join(headline_of(report)),
         verdict={None: NO_LIMITS, True: PASSED, False: FAILED}[report.verdict.passes],
         recommended=report.verdict.recommended,
         backtest_error_percent=round(100 * max(errors)) if errors else None,

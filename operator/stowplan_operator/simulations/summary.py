@@ -7,38 +7,41 @@ from typing import Any, Final
 
 from stowplan_autoscaling.ecosystem.real_names import RealNames
 from stowplan_autoscaling.experiment.amounts import money
-from stowplan_autoscaling.experiment.comparison import CandidateReport, ComparisonReport, Difference, Finding
-from stowplan_autoscaling.experiment.wording.answer import answer_of, causes_of
+from stowplan_autoscaling.experiment.comparison import (
+    CandidateReport,
+    ComparisonReport,
+    Finding,
+    OutcomeWord,
+    StatedCost,
+)
+from stowplan_autoscaling.experiment.judging.candidate_outcome import candidate_outcome
+from stowplan_autoscaling.experiment.judging.side_effects import is_about_cost
+from stowplan_autoscaling.experiment.judging.subject import Subject
+from stowplan_autoscaling.experiment.wording.answer import causes_of
 from stowplan_autoscaling.experiment.wording.changes import change_lines
-from stowplan_autoscaling.experiment.wording.cluster_answer import cluster_findings, is_about_cluster
-from stowplan_autoscaling.experiment.wording.parts import MONTHLY
-from stowplan_autoscaling.experiment.wording.predictions import is_about_cost, prediction
-from stowplan_autoscaling.experiment.wording.side_effects import side_effects
-from stowplan_autoscaling.experiment.wording.subject import Subject
-from stowplan_autoscaling.experiment.wording.verdict import cost_doubt
+from stowplan_autoscaling.experiment.wording.cluster_answer import cluster_findings
+from stowplan_autoscaling.experiment.wording.predictions import prediction
+from stowplan_autoscaling.experiment.wording.side_effects import open_rulings, side_effects
+from stowplan_autoscaling.experiment.wording.verdict import COST_DOUBTS
 from stowplan_autoscaling.results.findings.edits import set_argument
 from stowplan_autoscaling.results.findings.wording import advice_for_need
-from stowplan_autoscaling.text.blocks import Paragraph
 from stowplan_autoscaling.text.clauses import sentence
 from stowplan_autoscaling.text.one_line import one_line
 from stowplan_operator.planning.gate import HARM, NOT_EVALUATED, statuses_of, tripped
-from stowplan_operator.planning.predictions import prediction_of
 from stowplan_operator.planning.question import Answer
 from stowplan_operator.resources.run_status import LONGEST_TEXT, MAX_CANDIDATES, MAX_ITEMS, OUTCOMES
 
 from .messages import COST_INCREASE
 
 _NO_HARM, _NOT_EVALUATED, _HARM = OUTCOMES
+_HEADLINES: Final[dict[OutcomeWord, str]] = {
+    "No harm found": _NO_HARM,
+    "Caution": "Caution",
+    "Not evaluated": _NOT_EVALUATED,
+    "Harm": _HARM,
+}
+"""The first word of a headline as a status spells it, the worst last."""
 _LONGEST_NAME: Final = 400
-
-
-def headline_of(report: ComparisonReport) -> str:
-    """Return the headline that `stowplan plan` prints, and the rest of a verdict that is too long for one."""
-    blocks = answer_of(report, with_costs=False).blocks
-    paragraphs = [block for block in blocks if isinstance(block, Paragraph)]
-    place = next(place for place, paragraph in enumerate(paragraphs) if paragraph.role == "headline")
-    count = 1 if is_about_cluster(report) else 2
-    return " ".join(paragraph.text for paragraph in paragraphs[place : place + count] if paragraph.text)
 
 
 def summary_of(answer: Answer, *, has_change: bool, is_live: bool = False) -> dict[str, Any]:
@@ -56,13 +59,16 @@ def summary_of(answer: Answer, *, has_change: bool, is_live: bool = False) -> di
     if report.currency:
         summary["currency"] = report.currency
     if others:
-        candidates = [_candidate(answer, report, candidate.name) for candidate in others]
-        summary["outcome"] = max((candidate["outcome"] for candidate in candidates), key=OUTCOMES.index)
-        summary["candidates"] = candidates[:MAX_CANDIDATES]
-        chosen = others[0].name if len(others) == 1 else report.verdict.recommended
-        if (saving := _saving(report, chosen)) is not None:
-            summary["saving"] = money(saving, report.currency)
-            if _doubt(report, chosen):
+        candidates = {side.name: _candidate(answer, Subject(report, side)) for side in others}
+        summary["outcome"] = max((candidate["outcome"] for candidate in candidates.values()), key=OUTCOMES.index)
+        summary["candidates"] = list(candidates.values())[:MAX_CANDIDATES]
+        chosen = [side for side in others if len(others) == 1 or side.name == report.verdict.recommended]
+        if not report.has_own_goals:
+            words = (candidates[side.name]["headline"] for side in chosen or others)
+            summary["headline"] = max(words, key=list(_HEADLINES.values()).index)
+        if chosen and (cost := candidate_outcome(Subject(report, chosen[0])).cost) is not None:
+            summary["saving"] = money(_saving(cost), report.currency)
+            if cost.monthly and cost.doubt:
                 summary["saving"] += " (uncertain)"
         if report.premises:
             summary["assumptions"] = [_bounded(line) for line in report.premises[:MAX_ITEMS]]
@@ -73,10 +79,10 @@ def summary_of(answer: Answer, *, has_change: bool, is_live: bool = False) -> di
     return summary
 
 
-def _candidate(answer: Answer, report: ComparisonReport, name: str) -> dict[str, Any]:
-    statuses = statuses_of(report, name)
-    if answer.drills is not None and answer.drills.baseline:
-        statuses += answer.drills.statuses(name)
+def _candidate(answer: Answer, subject: Subject) -> dict[str, Any]:
+    report, name = subject.report, subject.candidate.name
+    of_drills = answer.drills.statuses(name) if answer.drills is not None and answer.drills.baseline else []
+    statuses = [*statuses_of(report, name), *of_drills]
     if tripped(statuses, [HARM]):
         outcome = _HARM
     else:
@@ -84,11 +90,21 @@ def _candidate(answer: Answer, report: ComparisonReport, name: str) -> dict[str,
     candidate: dict[str, Any] = {"name": name, "outcome": outcome}
     if lines := _changes(report, name):
         candidate["changes"] = [_bounded(line) for line in lines]
-    if (saving := _saving(report, name)) is not None:
-        candidate["savingPerMonth"] = f"{saving:.2f}"
-    if doubt := _doubt(report, name):
-        candidate["savingDoubt"] = doubt
+    decided = candidate_outcome(subject)
+    if not report.has_own_goals:
+        candidate["headline"] = _HEADLINES[decided.word]
+        if tripped(of_drills, [HARM]):
+            candidate["headline"] = _HARM
+    if decided.cost is not None:
+        candidate["savingPerMonth"] = f"{_saving(decided.cost):.2f}"
+        if decided.cost.monthly and decided.cost.doubt:
+            candidate["savingDoubt"] = COST_DOUBTS[decided.cost.doubt]
     return candidate
+
+
+def _saving(cost: StatedCost) -> float:
+    """Return the monthly saving, which is never a negative zero."""
+    return -cost.monthly if cost.monthly else 0.0
 
 
 def _changes(report: ComparisonReport, name: str) -> list[str]:
@@ -97,23 +113,6 @@ def _changes(report: ComparisonReport, name: str) -> list[str]:
     if len(lines) > MAX_ITEMS:
         return [*lines[: MAX_ITEMS - 1], f"and {len(lines) - MAX_ITEMS + 1:,} more"]
     return lines
-
-
-def _saving(report: ComparisonReport, name: str) -> float | None:
-    """Return what a candidate saves a month, which is 0 within noise, or None if that is not known."""
-    prediction = prediction_of(report, name)
-    if prediction is None:
-        return None
-    return 0.0 if _cost(report, name).is_noise or not prediction.saving else prediction.saving
-
-
-def _cost(report: ComparisonReport, name: str) -> Difference:
-    return next(found for found in report.differences if (found.candidate, found.metric) == (name, MONTHLY))
-
-
-def _doubt(report: ComparisonReport, name: str) -> str:
-    """Return why a candidate's saving may not be real, or "" if there is no saving or no doubt."""
-    return cost_doubt(report, _cost(report, name)) if _saving(report, name) else ""
 
 
 def _side_effects(report: ComparisonReport, candidate: CandidateReport) -> Iterator[dict[str, Any]]:
@@ -128,7 +127,7 @@ def _side_effects(report: ComparisonReport, candidate: CandidateReport) -> Itera
         yield _entry("side-effect", effect.workload, text, "")
     for ruling in filter(is_about_cost, report.rulings_of(candidate.name, "price")):
         yield _entry("side-effect", "", sentence(prediction(report, ruling)), "")
-    for ruling in report.rulings_of(candidate.name, "undecided"):
+    for ruling in open_rulings(subject):
         if not ruling.blocks and not subject.is_chance(ruling):
             yield _entry(ruling.kind, ruling.workload, sentence(prediction(report, ruling)), "")
 

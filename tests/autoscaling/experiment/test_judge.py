@@ -6,11 +6,11 @@ import pytest
 
 from stowplan_autoscaling.diff.effects import Changes
 from stowplan_autoscaling.experiment.comparison import MetricReport
+from stowplan_autoscaling.experiment.judging.candidate_outcome import is_poor
 from stowplan_autoscaling.experiment.judging.case import Case
 from stowplan_autoscaling.experiment.judging.judge import judge
 from stowplan_autoscaling.experiment.judging.statistics import paired
 from stowplan_autoscaling.experiment.measures.footprints import Footprint
-from stowplan_autoscaling.experiment.wording.parts import is_poor
 from stowplan_autoscaling.inputs.keys import Key
 from stowplan_autoscaling.results.backtest import Backtest, BacktestFigure
 from stowplan_autoscaling.results.outages import Outage

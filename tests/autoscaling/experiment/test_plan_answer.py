@@ -76,7 +76,6 @@ def test_a_workload_is_weighed_against_its_own_backtest_error(planned, web_error
     assert "Replicas of shop/web 12 11" in text
     assert ("replicas of shop/web is within its backtest error" in text) == bool(mark)
     assert ("requests 1 fewer" in text) == (not mark)
-    assert ("requests 1 fewer" in report.verdict.summary) == (not mark)
     assert "Coverage" not in text
 
 

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+from collections import Counter
 from collections.abc import Collection, Iterator, Mapping, Sequence
 from itertools import permutations
 from typing import Final
@@ -42,7 +43,6 @@ from stowplan_autoscaling.experiment.plan import Plan
 from stowplan_autoscaling.experiment.pricing.choice import Prices
 from stowplan_autoscaling.experiment.today.findings import findings_of_today
 from stowplan_autoscaling.experiment.today.idle_autoscaler import nodes_of_today
-from stowplan_autoscaling.experiment.wording.sizes import requests_sentence
 from stowplan_autoscaling.experiment.wording.summary import verdict
 from stowplan_autoscaling.inputs.keys import Key
 from stowplan_autoscaling.loading.pools.group_objects import added_groups, group_names
@@ -224,7 +224,7 @@ def report_of(
         rulings=tuple(ruling for each in decisions.values() for ruling in each.rulings),
         needs_more_seeds=any(each.needs_more_seeds for each in decisions.values()),
     )
-    report = with_idle_requests(_with_freed_requests(prices.stated_in(unknown.withheld_from(report))))
+    report = with_idle_requests(prices.stated_in(unknown.withheld_from(report)))
     return plan.small_run.stated_in(report) if plan.small_run else report
 
 
@@ -237,17 +237,6 @@ def _snapshot_monthly(plan: Plan, nodes: Sequence[SurveyedNode]) -> float | None
 def _by_the_month(goal: Goal) -> Goal:
     """Return a goal on cost as one on the monthly rate, which leaves out a transition."""
     return goal.model_copy(update={"metric": "costPerMonth"}) if goal.metric == "cost" else goal
-
-
-def _with_freed_requests(report: ComparisonReport) -> ComparisonReport:
-    """Add the workloads' own figures to a summary whose only saving is a share of the whole cluster's replica-hours."""
-    name = report.verdict.recommended
-    gains = {found.metric for found in report.differences if found.candidate == name and found.outcome == "better"}
-    if report.review is None or FOOTPRINT not in gains or gains.intersection(COSTS):
-        return report
-    best = next(candidate for candidate in report.candidates if candidate.name == name)
-    sentences = tuple(filter(None, (*report.verdict.sentences, requests_sentence(report, best))))
-    return replace(report, verdict=replace(report.verdict, summary=" ".join(sentences), sentences=sentences))
 
 
 def _listed_workloads(plan: Plan, changes: Mapping[str, Changes], found: Found) -> set[str]:
@@ -489,9 +478,17 @@ def _candidate(
         warnings=plan.loaded[candidate.name].warnings,
         placeholders=tuple(sorted(placeholders)),
         explanations=explanations_of(by_seed),
+        evictions=_mean_evictions(list(runs.values())),
         transition=median_transition(list(runs.values())),
         unused_commitment=quantile([run.unused_commitment for run in runs.values()] or [0.0], 0.5),
     )
+
+
+def _mean_evictions(runs: Sequence[Measures]) -> dict[str, float]:
+    totals: Counter[str] = Counter()
+    for run in runs:
+        totals.update({workload: footprint.evictions for workload, footprint in (run.footprints or {}).items()})
+    return {workload: round(total / len(runs), 2) for workload, total in sorted(totals.items()) if total}
 
 
 def _is_about(finding: Finding, workloads: Collection[str]) -> bool:

@@ -130,9 +130,9 @@ def rulings_of(review: Review) -> list[Ruling]:
 def without_runs(
     review: Review, gaps: Sequence[Gap], warnings: Sequence[str], *, name: str, baseline: str, candidate: str
 ) -> ComparisonReport:
-    """Return the comparison of a change that the diff or the static checks have decided."""
+    """Return the comparison of a change that the diff or the static checks have decided. `concluded` words it."""
     diff = review.diff_of(candidate)
-    status, summary = _verdict(review, diff, gaps)
+    status = _status(review, gaps)
     change = ChangeCoverage(
         candidate=candidate, no_bearing=field_names(diff, "none", "release"), not_simulated=field_names(diff, "unknown")
     )
@@ -147,7 +147,7 @@ def without_runs(
         seeds=(),
         currency="",
         baseline=baseline,
-        verdict=VerdictReport(recommended=baseline, passes=None, summary=summary, lines=reasons, ranking=ranking),
+        verdict=VerdictReport(recommended=baseline, passes=None, summary="", lines=reasons, ranking=ranking),
         goals=(),
         metrics=(),
         candidates=tuple(
@@ -194,16 +194,7 @@ def field_names(diff: Sequence[ObjectChange], *bearings: str) -> tuple[str, ...]
     return tuple(names)
 
 
-def _verdict(review: Review, diff: Sequence[ObjectChange], gaps: Sequence[Gap]) -> tuple[Status, str]:
+def _status(review: Review, gaps: Sequence[Gap]) -> Status:
     if review.findings:
-        workloads = list(dict.fromkeys(each.workload for each in review.findings))
-        return "worse", f"The change harms {some_of(workloads, 2)}."
-    if gaps:
-        return "not evaluated", "Not evaluated: the effect of this change on capacity is not known."
-    if not diff and review.diff is None:
-        return "no difference", "Nothing changes in the fields that a snapshot holds."
-    if not diff:
-        return "no difference", "Nothing changes."
-    if any(each.bearing == "release" for each in diff):
-        return "no difference", "No capacity setting changes. A release is assumed to need what the last one did."
-    return "no difference", "Nothing in this change affects capacity."
+        return "worse"
+    return "not evaluated" if gaps else "no difference"

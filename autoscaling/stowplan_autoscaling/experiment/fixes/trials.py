@@ -12,6 +12,7 @@ from stowplan_autoscaling.ecosystem.clouds import group_of
 from stowplan_autoscaling.edits.instruction import instruction
 from stowplan_autoscaling.edits.remedy import Remedy, Setting
 from stowplan_autoscaling.experiment.edit_effect import EditEffect, RunState, effect_on
+from stowplan_autoscaling.experiment.judging.subject import Subject
 from stowplan_autoscaling.experiment.measures.run_tables import read_rows
 from stowplan_autoscaling.experiment.short_runs import EDITED, ShortRun, ShortRuns
 from stowplan_autoscaling.experiment.today.idle_autoscaler import is_idle_autoscaler
@@ -19,7 +20,6 @@ from stowplan_autoscaling.experiment.today.spare_replicas import spare_replica_f
 from stowplan_autoscaling.experiment.wording.answer import causes_of
 from stowplan_autoscaling.experiment.wording.growth import first_limits
 from stowplan_autoscaling.experiment.wording.narrowing import narrowed
-from stowplan_autoscaling.experiment.wording.subject import Subject
 from stowplan_autoscaling.inputs.errors import FieldError, InputError
 from stowplan_autoscaling.inputs.keys import Key
 from stowplan_autoscaling.loading.known import labels_of_node

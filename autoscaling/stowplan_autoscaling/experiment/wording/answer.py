@@ -12,6 +12,7 @@ from msgspec import structs
 
 from stowplan_autoscaling.ecosystem.real_names import RealNames
 from stowplan_autoscaling.experiment.comparison import CandidateReport, ComparisonReport, Finding
+from stowplan_autoscaling.experiment.judging.subject import Subject
 from stowplan_autoscaling.inputs.keys import Key
 from stowplan_autoscaling.results.findings import chains, identity, is_harmful, rank
 from stowplan_autoscaling.results.findings.causes.traits import Trait
@@ -27,6 +28,7 @@ from .checked import all_do_harm, doubt_blocks, effect_blocks
 from .cluster_answer import cluster_answer, is_about_cluster
 from .effect import untested_setting
 from .explanations import change_explanations, replicas_for_requests
+from .failed_gate import failed_gate_listing, gate_step
 from .finding_cards import Patches, finding_card
 from .growth import first_limits, growth_verdict, limit_blocks
 from .harm_cards import CommandOf, gap_card, harm_cards, of_candidates
@@ -35,10 +37,10 @@ from .labels import labels_of, with_group_names, with_labels
 from .narrowing import narrowed
 from .next_step import Correction, next_step
 from .payback import payback_blocks
-from .predictions import failed_checks, rulings_to_list
+from .predictions import failed_checks
 from .repeating import Asked, command_with_change
+from .side_effects import open_rulings
 from .sizes import alternative_blocks, comparison_blocks
-from .subject import Subject
 from .transitions import transition_blocks
 from .verdict import Outcome, Verdict, outcome_of, verdict_of
 
@@ -85,12 +87,26 @@ def answer_of(
     if report.seeds:
         blocks += _background(narrowed(report), told, with_costs=with_costs)
     blocks.append(Listing("Warnings", parts.warnings(report), is_folded=True))
-    if report.review is None and asked is not None:
+    if report.review is None and report.failed_gate is not None:
+        blocks += [
+            failed_gate_listing(report),
+            Paragraph(sentence(f"Next: {gate_step(report.failed_gate)}"), is_apart=True),
+        ]
+    elif report.review is None and asked is not None:
         blocks.append(_step_for_recommended(report))
     if report.review and report.review.undo and len(report.candidates) == 2:
         blocks = payback_blocks(report, report.review.undo, blocks)
         lines += _PAYBACK_LINES
     return with_group_names(Answer(report.name, blocks, lines=lines), report.node_groups)
+
+
+def headline_of(report: ComparisonReport) -> tuple[str, ...]:
+    """Return the headline that `stowplan plan` prints, and the rest of a verdict that is too long for one."""
+    blocks = answer_of(report, with_costs=False).blocks
+    paragraphs = [block for block in blocks if isinstance(block, Paragraph)]
+    place = next(place for place, paragraph in enumerate(paragraphs) if paragraph.role == "headline")
+    count = 1 if is_about_cluster(report) else 2
+    return tuple(paragraph.text for paragraph in paragraphs[place : place + count] if paragraph.text)
 
 
 def _behind_gaps(report: ComparisonReport) -> list[Finding]:
@@ -133,7 +149,8 @@ def _change_blocks(
     ]
     if len(subjects) == 1 and not causes[subjects[0].candidate.name] and not untested_setting(subjects[0]):
         blocks += change_explanations(subjects[0].candidate, subjects[0].objects)
-    return [*blocks, *doubt_blocks(report, subjects), next_step(report, verdict, asked, correction)], told
+    blocks += [*doubt_blocks(report, subjects), failed_gate_listing(report)]
+    return [*blocks, next_step(report, verdict, asked, correction)], told
 
 
 def _without_first_step(blocks: list[Block]) -> tuple[list[Block], Correction | None]:
@@ -234,7 +251,7 @@ def _open_questions(report: ComparisonReport, verdict: Verdict, subjects: Sequen
     undecided, by_chance, gaps = {}, {}, {}
     for subject in subjects:
         name = subject.candidate.name
-        rulings = rulings_to_list(report.rulings_of(name, "undecided"))
+        rulings = open_rulings(subject)
         undecided[name] = [sentence(f"it {ruling.text}") for ruling in filterfalse(subject.is_chance, rulings)]
         by_chance[name] = [sentence(f"it {ruling.text}") for ruling in filter(subject.is_chance, rulings)]
         own = report.coverage.gaps_of(name) if report.coverage else []

@@ -9,6 +9,12 @@ from msgspec.structs import replace
 
 from stowplan_autoscaling.experiment.amounts import counted
 from stowplan_autoscaling.experiment.comparison import ComparisonReport
+from stowplan_autoscaling.experiment.judging.stated_cost import (
+    cost_by_seed,
+    doubt_of,
+    is_negligible,
+)
+from stowplan_autoscaling.experiment.judging.subject import Subject
 from stowplan_autoscaling.text.blocks import Listing
 from stowplan_autoscaling.text.clauses import sentence
 from stowplan_autoscaling.text.durations import seconds
@@ -19,9 +25,8 @@ from .profiles import has_own_nodes, profile_lines
 from .side_effects import side_effects
 from .sizes import size_doubts
 from .small_changes import is_priced_by_requests, scope_sentence
-from .subject import Subject
 from .transitions import present_cost, remaining_nodes, transition_line
-from .verdict import FEW_SEEDS, Verdict, cost_doubt, cost_of, is_open
+from .verdict import COST_DOUBTS, Verdict, cost_of, is_open
 
 _BY_REQUESTS: Final = "The change is priced by its requests, and not by whole nodes."
 _SETTLES: Final = "The simulated autoscaler changes today's nodes even without this change."
@@ -114,7 +119,7 @@ def _doubts(subject: Subject) -> list[str]:
     report, candidate = subject.report, subject.candidate
     if not report.seeds:
         return []
-    amounts, cost = parts.cost_by_seed(report, candidate.name), cost_of(report, candidate)
+    amounts, cost = cost_by_seed(report, candidate.name), cost_of(report, candidate)
     is_wide = bool(cost and amounts and max(amounts) - min(amounts) > _WIDE_RANGE * abs(cost.median))
     return [
         (parts.cost_range(report, candidate.name) if is_wide else "") or _cost_doubt(subject),
@@ -147,9 +152,9 @@ def _runs(report: ComparisonReport) -> str:
 def _cost_doubt(subject: Subject) -> str:
     """Return why a difference in the cost of the nodes may not be real, or "" if there is no doubt."""
     cost = cost_of(subject.report, subject.candidate)
-    if not cost or not cost.median or parts.is_negligible(cost) or is_priced_by_requests(subject.candidate, cost):
+    if not cost or not cost.median or is_negligible(cost) or is_priced_by_requests(subject.candidate, cost):
         return ""
-    doubt = cost_doubt(subject.report, cost)
-    if doubt == FEW_SEEDS:
+    doubt = doubt_of(subject.report, cost)
+    if doubt == "few-seeds":
         return "Runs differ by chance, and there were too few to be sure of the amount. --seeds 4 adds runs."
-    return f"The difference in cost is uncertain: {doubt}." if doubt else ""
+    return f"The difference in cost is uncertain: {COST_DOUBTS[doubt]}." if doubt else ""

@@ -6,13 +6,14 @@ from typing import Final, NamedTuple
 
 from stowplan_autoscaling.experiment.amounts import counted, money
 from stowplan_autoscaling.experiment.comparison import CandidateReport, ComparisonReport, Difference
-from stowplan_autoscaling.results.review import ObjectChange, RolloutCourse
+from stowplan_autoscaling.experiment.judging.no_effect import NoEffect, no_effect
+from stowplan_autoscaling.experiment.judging.subject import Subject
+from stowplan_autoscaling.results.review import RolloutCourse
 from stowplan_autoscaling.spec.errors import some_of
 from stowplan_autoscaling.text.clauses import sentence
 from stowplan_autoscaling.text.durations import seconds
 
 from . import parts
-from .subject import Subject
 
 
 class Test(NamedTuple):
@@ -45,9 +46,6 @@ _WHY_IDLE: Final = {
     "StorageClass": _SAME_VOLUMES,
     "CSIStorageCapacity": _SAME_VOLUMES,
 }
-_OF_NEW_VOLUMES: Final = frozenset({"StorageClass", "CSIStorageCapacity"})
-"""The rebuilt cluster keeps all volumes, so it may not exercise these kinds either."""
-_MOVES_PODS: Final = frozenset({"Scheduler", "SchedulerProfile", "KubeSchedulerConfiguration"})
 _MOST_SPREADS: Final = 2
 _NOTABLE_PART: Final = 0.25
 _NEARLY_ALL: Final = 0.95
@@ -56,45 +54,22 @@ _MORE_SPOT: Final = 0.05
 
 def no_effect_clause(subject: Subject) -> str:
     """Return the clause for a change, or a workload's part of it, that no run reached. Otherwise return ""."""
-    report, candidate = subject.report, subject.candidate
-    diff = report.review.diff_of(candidate.name) if report.review else ()
-    changes = [change for change in diff if change.bearing == "capacity"]
-    changed = {name for change in changes if change.action != "deleted" for name in change.workloads}
-    running = {effect.workload for effect in candidate.workloads if effect.before.replicas or effect.after.replicas}
-    rebuilt = report.review.rebuilt_of(candidate.name) if report.review else None
-    if rebuilt and (rebuilt.before != rebuilt.after or any(change.kind not in _OF_NEW_VOLUMES for change in changes)):
+    unreached = no_effect(subject)
+    if unreached is None:
         return ""
-    # The report has no figures of a workload whose effect is not known.
-    gaps = report.coverage.gaps_of(candidate.name) if report.coverage else ()
-    unknown = {name for gap in gaps if gap.code == "node-not-simulated" for name in gap.workloads}
-    if without_pods := sorted(changed - running - unknown):
-        return f"{_NEVER} for {some_of(without_pods, 2)}, which had no pod"
-    if not changes or any(map(_replaces_pods, changes)) or not has_same_runs(subject):
-        return ""
-    if rollout_lines(report, candidate.name) or subject.fixed() or report.rulings_of(candidate.name, "price"):
-        return ""
+    if unreached.without_pods:
+        return f"{_NEVER} for {some_of(unreached.without_pods, 2)}, which had no pod"
     return _NEVER
 
 
 def untested_setting(subject: Subject) -> Test | None:
     """Return why no run reached a change and how to test it, or None if a run did."""
     review = subject.report.review
-    if review is None or not subject.report.seeds or no_effect_clause(subject) != _NEVER:
+    if review is None or not subject.report.seeds or no_effect(subject) != NoEffect():
         return None
     changes = [change for change in review.diff_of(subject.candidate.name) if change.bearing == "capacity"]
     tests = {_WHY_IDLE.get(change.kind, _SAME_FIGURES) for change in changes}
     return tests.pop() if len(tests) == 1 else _SAME_FIGURES
-
-
-def has_same_runs(subject: Subject) -> bool:
-    """Return whether each seed has the same value of every metric with the change and without it."""
-    return subject.candidate.metrics == subject.baseline.metrics
-
-
-def _replaces_pods(change: ObjectChange) -> bool:
-    """Return whether a change gives a run other pods, or places them elsewhere, which no metric need show."""
-    is_of_template = bool(change.workloads) and any(".template." in field.path for field in change.fields)
-    return is_of_template or change.action == "renamed" or change.kind in _MOVES_PODS
 
 
 def rebuilt_sentences(report: ComparisonReport, name: str) -> str:

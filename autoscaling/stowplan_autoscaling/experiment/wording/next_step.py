@@ -7,6 +7,10 @@ from dataclasses import replace
 from typing import Final, NamedTuple
 
 from stowplan_autoscaling.experiment.comparison import ComparisonReport
+from stowplan_autoscaling.experiment.judging.stated_cost import (
+    deciding_releases,
+)
+from stowplan_autoscaling.experiment.judging.subject import Subject
 from stowplan_autoscaling.inputs.keys import Key
 from stowplan_autoscaling.results.coverage import GapReport
 from stowplan_autoscaling.spec.errors import some_of
@@ -15,11 +19,10 @@ from stowplan_autoscaling.text.clauses import sentence
 
 from . import parts
 from .effect import moves_to_spot, untested_setting
+from .failed_gate import gate_step
 from .growth import multiplies_load
 from .payback import measured_saving
-from .profiles import deciding_releases
 from .repeating import Asked
-from .subject import Subject
 from .verdict import Outcome, Verdict, outcome_of
 
 _ENOUGH_SEEDS: Final = 8
@@ -54,6 +57,8 @@ def _step(report: ComparisonReport, verdict: Verdict, asked: Asked, correction: 
         return _to_correct(correction, asked, is_load=is_load)
     if Outcome.NOT_EVALUATED in outcomes:
         return _to_evaluate(report, asked)
+    if report.failed_gate is not None:
+        return gate_step(report.failed_gate), ""
     if is_load:
         return "plan a higher load, to find the first limit", ""
     if not best:

@@ -6,7 +6,7 @@ Texts hold users' names as they are, so the code that shows them must escape the
 from __future__ import annotations
 
 from collections.abc import Mapping, Sequence
-from math import ceil, floor, log10
+from math import ceil
 from statistics import median
 from typing import Final
 
@@ -17,7 +17,12 @@ from stowplan_autoscaling.experiment.comparison import (
     Difference,
     MetricReport,
 )
+from stowplan_autoscaling.experiment.judging.candidate_outcome import POOR_BACKTEST, is_poor
 from stowplan_autoscaling.experiment.judging.outcomes import HARMS
+from stowplan_autoscaling.experiment.judging.stated_cost import (
+    SAME_COST,
+    cost_by_seed,
+)
 from stowplan_autoscaling.inputs.frozen import LEAST_SHOWN
 from stowplan_autoscaling.inputs.keys import Key
 from stowplan_autoscaling.results.backtest import Backtest
@@ -42,12 +47,7 @@ _HEADINGS: Final = {
     "nodes.mean": "nodes",
     "nodes.settled": "nodes",
 }
-_POOR_BACKTEST: Final = 0.1
 _CLOSE_BACKTEST: Final = 0.05
-_SAME_COST: Final = 0.02
-"""Seeds agree on a difference in cost if their range is within this share of it."""
-_PETTY_AMOUNT: Final = 2
-_PETTY_SHARE: Final = 0.001
 _ENOUGH_SEEDS: Final = 8
 _WORST: Final = 2
 _COLUMNS: Final = 7
@@ -98,15 +98,10 @@ def backtest_sentence(backtest: Backtest | None) -> str:
         text = f"The replay matches the recording within {share_of(max(ceil(1000 * largest), 1) / 1000)}"
     if missed := [Key.parse(wait.workload).path for wait in backtest.missed_waits]:
         text = f"The replay misses the recorded waits of {some_of(missed, _WORST)}. Other errors: {totals}"
-    worst = [figure for figure in backtest.workloads if abs(figure.error or 0.0) > _POOR_BACKTEST][:_WORST]
+    worst = [figure for figure in backtest.workloads if abs(figure.error or 0.0) > POOR_BACKTEST][:_WORST]
     if worst:
         text += ". Furthest off: " + ", ".join(f"{Key.parse(one.name).path} {error(one.error)}" for one in worst)
     return f"{text}. This is a poor match: do not rely on the figures." if is_poor(backtest) else f"{text}."
-
-
-def is_negligible(cost: Difference) -> bool:
-    """Return whether a difference in the monthly cost is small both as an amount and as a share."""
-    return cost.metric == MONTHLY and abs(cost.median) < _PETTY_AMOUNT and abs(cost.share or 1.0) < _PETTY_SHARE
 
 
 def cost_range(report: ComparisonReport, name: str, runs: str = "the runs") -> str:
@@ -116,37 +111,12 @@ def cost_range(report: ComparisonReport, name: str, runs: str = "the runs") -> s
         return ""
     verb, sign = ("saved", -1) if median(amounts) < 0 else ("added", 1)
     low, high = (money(bound(sign * amount for amount in amounts), report.currency) for bound in (min, max))
-    if max(amounts) - min(amounts) <= _SAME_COST * abs(median(amounts)) or low == high:
+    if max(amounts) - min(amounts) <= SAME_COST * abs(median(amounts)) or low == high:
         return ""
     text = sentence(f"{runs} {verb} between {low} and {high} a month")
     if len(amounts) < _ENOUGH_SEEDS:
         text += f" --seeds {_ENOUGH_SEEDS} narrows that."
     return text
-
-
-def cost_by_seed(report: ComparisonReport, name: str) -> list[float]:
-    """Return what a candidate adds to the monthly cost in each seed, or nothing if no verdict or gate reads that."""
-    cost = next((found for found in report.differences if (found.candidate, found.metric) == (name, MONTHLY)), None)
-    is_gated = any(candidate.name == name and candidate.gated_rise is not None for candidate in report.candidates)
-    if cost is None or (not is_gated and (cost.outcome == "no difference" or is_negligible(cost))):
-        return []
-    effect = next(candidate.after_releases for candidate in report.candidates if candidate.name == name)
-    if effect is not None and effect.sets_cost:
-        return list(effect.rises)
-    if effect is not None and effect.restarts_one_side:
-        # The replays include a restart that the difference leaves out.
-        return []
-    metrics = {candidate.name: candidate.metrics for candidate in report.candidates}
-    pairs = zip(metrics[report.baseline][MONTHLY].values, metrics[name][MONTHLY].values, strict=True)
-    return [new - old for old, new in pairs if old is not None and new is not None]
-
-
-def supported(value: float, amounts: Sequence[float]) -> float:
-    """Return a value without the digits in which the seeds' `amounts` differ. Its first digit always stays."""
-    spread = max(amounts, default=0.0) - min(amounts, default=0.0)
-    if not value or spread <= _SAME_COST * abs(value):
-        return value
-    return round(value, -floor(log10(min(spread, abs(value)))))
 
 
 def poor_replay(backtest: Backtest | None) -> str:
@@ -168,11 +138,6 @@ def is_close(backtest: Backtest | None) -> bool:
         return True
     errors = [1.0 if total.error is None else abs(total.error) for total in backtest.decisive_totals]
     return max(errors, default=1.0) <= _CLOSE_BACKTEST and not backtest.missed_waits
-
-
-def is_poor(backtest: Backtest) -> bool:
-    """Return whether a total of the backtest is so far off that the reader must be told."""
-    return any(abs(each.error or 0.0) > _POOR_BACKTEST for each in backtest.decisive_totals)
 
 
 def coverage_lines(coverage: Coverage | None, *, with_blocking: bool = True) -> list[str]:

@@ -2,16 +2,16 @@
 
 from __future__ import annotations
 
-from collections.abc import Sequence
 from typing import Final
 
 from stowplan_autoscaling.ecosystem.workloads import simulated_kind
 from stowplan_autoscaling.experiment.amounts import amount, counted
 from stowplan_autoscaling.experiment.comparison import ComparisonReport, Ruling
-from stowplan_autoscaling.experiment.judging.outcomes import COSTS, FOOTPRINT, NOT_RUNNING
+from stowplan_autoscaling.experiment.judging.outcomes import NOT_RUNNING
+from stowplan_autoscaling.experiment.judging.side_effects import is_about_cost, rulings_to_list
 from stowplan_autoscaling.inputs.keys import LONG_RUNNING, Key
 from stowplan_autoscaling.results.findings.templates import named
-from stowplan_autoscaling.results.review import REBUILT, Check, StaticFinding
+from stowplan_autoscaling.results.review import Check, StaticFinding
 from stowplan_autoscaling.spec.measures import family_of
 from stowplan_autoscaling.text.durations import seconds
 
@@ -28,17 +28,6 @@ _OF_CHECKS: Final[dict[Check, str]] = {
     "rollout": "{} could not finish a rollout",
     "rebuilt": "{} would lack pods once pods and nodes are replaced",
 }
-
-
-def is_about_cost(ruling: Ruling) -> bool:
-    """Return whether a ruling is on the cost or the replicas, which an answer gives as figures."""
-    is_later_cost = ruling.kind == "price" and ruling.check == REBUILT and not ruling.workload
-    return is_later_cost or ruling.metric in {*COSTS, FOOTPRINT}
-
-
-def rulings_to_list(rulings: Sequence[Ruling]) -> list[Ruling]:
-    """Return the other rulings."""
-    return [ruling for ruling in rulings if not is_about_cost(ruling)]
 
 
 def measured_harms(report: ComparisonReport, name: str) -> list[Ruling]:

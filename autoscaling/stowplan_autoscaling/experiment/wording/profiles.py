@@ -8,6 +8,9 @@ from msgspec.structs import replace
 
 from stowplan_autoscaling.experiment.amounts import counted, money, share_of
 from stowplan_autoscaling.experiment.comparison import CandidateReport, ComparisonReport, Difference
+from stowplan_autoscaling.experiment.judging.stated_cost import (
+    deciding_releases,
+)
 from stowplan_autoscaling.results.releases import ONCE_REPLACED, AfterReleases, ReleasedState
 from stowplan_autoscaling.text.terms import Term
 
@@ -21,14 +24,6 @@ def why_unknown(effect: AfterReleases) -> str:
     if effect.obstacle == "too-many-pods":
         return f"the rollouts of so many pods are rehearsed only with {Term.SEEDS}"
     return f"a rollout of {effect.stalled} does not finish"
-
-
-def deciding_releases(candidate: CandidateReport, cost: Difference | None) -> AfterReleases | None:
-    """Return a candidate's rehearsed releases if they, and not its replay, are the answer about its cost."""
-    effect = candidate.after_releases
-    if effect is None or cost is None or not effect.is_whole_change:
-        return None
-    return effect if effect.is_clear or cost.outcome == "no difference" else None
 
 
 def has_own_nodes(candidate: CandidateReport) -> bool:

@@ -9,6 +9,11 @@ from typing import Final
 
 from stowplan_autoscaling.experiment.amounts import percent, share_of
 from stowplan_autoscaling.experiment.comparison import CandidateReport, ComparisonReport, WorkloadEffect, WorkloadSize
+from stowplan_autoscaling.experiment.judging.stated_cost import (
+    deciding_releases,
+    is_negligible,
+)
+from stowplan_autoscaling.experiment.judging.subject import Subject
 from stowplan_autoscaling.experiment.measures.workload_metrics import member_names
 from stowplan_autoscaling.inputs.formats.amounts import HOURS_PER_MONTH
 from stowplan_autoscaling.inputs.keys import Key
@@ -20,9 +25,8 @@ from stowplan_autoscaling.text.clauses import capitalized
 from . import parts
 from .effect import mean_nodes
 from .predictions import in_words
-from .profiles import deciding_releases, has_own_nodes
+from .profiles import has_own_nodes
 from .queues import QUEUE_COLUMNS, queue_cells, queue_table, workers_among
-from .subject import Subject
 
 _GIB: Final = 2**30
 _HOUR: Final = 3600
@@ -121,7 +125,7 @@ def _cluster_rows(subject: Subject) -> list[_Row]:
         return []
     # The difference is paired by seed, and is what --max-cost-increase reads.
     before = today.metrics[cost.metric].median
-    after = before if parts.is_negligible(cost) else before + cost.median
+    after = before if is_negligible(cost) else before + cost.median
     if cost.metric == parts.MONTHLY:
         rows = [(_cost_title(report), _amount(before), _amount(after))]
     else:

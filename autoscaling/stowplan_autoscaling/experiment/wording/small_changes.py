@@ -8,11 +8,6 @@ from stowplan_autoscaling.spec.errors import some_of
 from stowplan_autoscaling.text.clauses import sentence
 
 
-def is_priced_rise(candidate: CandidateReport, cost: Difference) -> bool:
-    """Return whether a candidate is known to cost more, however little that is of the cluster's cost."""
-    return candidate.priced_by == "requests" and cost.median > 0 and not cost.is_noise
-
-
 def is_priced_by_requests(candidate: CandidateReport, cost: Difference) -> bool:
     """Return whether a candidate's difference in cost is the price of its requests, and is not noise."""
     return candidate.priced_by == "requests" and bool(cost.median) and not cost.is_noise

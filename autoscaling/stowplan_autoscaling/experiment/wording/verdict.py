@@ -7,13 +7,25 @@ from enum import Enum
 from typing import Final, NamedTuple
 
 from stowplan_autoscaling.experiment.amounts import counted, money, share_of
-from stowplan_autoscaling.experiment.comparison import CandidateReport, ComparisonReport, Difference
+from stowplan_autoscaling.experiment.comparison import (
+    CandidateReport,
+    ComparisonReport,
+    CostDoubt,
+    Difference,
+    StatedCost,
+)
+from stowplan_autoscaling.experiment.judging.candidate_outcome import candidate_outcome
 from stowplan_autoscaling.experiment.judging.case import LEAST_SAVING
 from stowplan_autoscaling.experiment.judging.later_cost import later_cost
 from stowplan_autoscaling.experiment.judging.outcomes import HARMS
+from stowplan_autoscaling.experiment.judging.stated_cost import (
+    deciding_releases,
+    is_clear,
+)
+from stowplan_autoscaling.experiment.judging.subject import Subject
 from stowplan_autoscaling.results.findings.templates import named
 from stowplan_autoscaling.results.releases import ONCE_REPLACED
-from stowplan_autoscaling.results.review import RebuiltComparison
+from stowplan_autoscaling.results.review import RebuiltComparison, Review
 from stowplan_autoscaling.spec.errors import some_of
 from stowplan_autoscaling.spec.gap_codes import GAP_CODES
 from stowplan_autoscaling.spec.measures import family_of
@@ -22,15 +34,19 @@ from stowplan_autoscaling.text.clauses import sentence
 
 from . import parts
 from .effect import no_effect_clause, untested_setting
+from .governed import governed_outcome
 from .predictions import check_prediction, failed_checks, measured_harms, prediction
-from .profiles import deciding_releases, no_saving_sentences
+from .profiles import no_saving_sentences
 from .side_effects import side_effects
 from .sizes import requests_sentence
-from .small_changes import is_priced_rise
-from .subject import Subject
 
-FEW_SEEDS: Final = "too few seeds to be sure"
-_UNJUDGED: Final = frozenset({"no results", "unknown", "not evaluated"})
+COST_DOUBTS: Final[dict[CostDoubt, str]] = {
+    "": "",
+    "backtest": "within the backtest error",
+    "small-saving": f"a saving of under {LEAST_SAVING:.0%} may not be real",
+    "noise": "within noise",
+    "few-seeds": "too few seeds to be sure",
+}
 _HEADLINE: Final = 150
 """So many characters fit on two lines of a terminal, wherever they wrap."""
 
@@ -91,18 +107,9 @@ def verdict_of(report: ComparisonReport) -> Verdict:
 
 
 def outcome_of(subject: Subject) -> Outcome:
-    """Return how a change is to be judged. A gate on harm and not-evaluated passes the first two outcomes."""
-    report, name = subject.report, subject.candidate.name
-    status = next((rank.status for rank in report.verdict.ranking if rank.candidate == name), "no results")
-    # Results of the first versions have a status, but no rulings.
-    is_bad = status in {"pods missing", "misses a limit"} or (status in {"worse", "trade-off"} and not report.rulings)
-    if (is_bad and report.is_complete) or report.rulings_of(name, "harm"):
-        return Outcome.HARM
-    has_gaps = bool(report.coverage and report.coverage.gaps_of(name))
-    is_undecided = any(ruling.blocks for ruling in report.rulings_of(name))
-    if has_gaps or is_undecided or status in _UNJUDGED or not report.is_complete:
-        return Outcome.NOT_EVALUATED
-    return Outcome.CAUTION if _catches(subject) else Outcome.NO_HARM
+    """Return the word of a change with its badge. A gate on harm and not-evaluated passes the first two outcomes."""
+    word = candidate_outcome(subject).word
+    return next(outcome for outcome in Outcome if outcome.word == word)
 
 
 def is_open(report: ComparisonReport, name: str) -> bool:
@@ -159,16 +166,16 @@ def _recommendation(report: ComparisonReport) -> Cell:
 def _safety(subject: Subject) -> Verdict:
     outcome, report = outcome_of(subject), subject.report
     if outcome is Outcome.NO_HARM:
-        return Verdict(
-            ["No harm found.", *([_effect(subject)] if _has_run(report) else _stored(report))], outcome.badge
-        )
+        if report.review is not None and not subject.has_run:
+            return Verdict(["No harm found.", _why_no_run(report.review, subject.candidate.name)], outcome.badge)
+        return Verdict(["No harm found.", _effect(subject)], outcome.badge)
     if outcome is Outcome.HARM:
         clause, rest = _worst_harm(subject)
     elif outcome is Outcome.CAUTION:
-        clause, rest = _catches(subject)[0], [_effect(subject) if _has_run(report) else ""]
+        clause, rest = _worst_caution(subject), [_effect(subject) if subject.has_run else ""]
     else:
         clause = _missing(subject)
-        rest = [] if clause else list(_stored(report))
+        rest = [] if clause else list(report.verdict.lines)
     if not clause or not _fits(f"{outcome.word}: {clause}."):
         clause = _IN_GENERAL[outcome]
     if (doubt := parts.far_off(report.backtest)) != clause:
@@ -176,16 +183,26 @@ def _safety(subject: Subject) -> Verdict:
     return Verdict([f"{outcome.word}: {clause}.", *rest], outcome.badge, [clause])
 
 
-def _has_run(report: ComparisonReport) -> bool:
-    return bool(report.seeds) and (report.review is None or report.review.stage == "runs")
+def _why_no_run(review: Review, name: str) -> str:
+    """Return why a harmless change needed no run."""
+    diff = review.diff_of(name)
+    if not diff and review.diff is None:
+        return "Nothing changes in the fields that a snapshot holds."
+    if not diff:
+        return "Nothing changes."
+    if any(change.bearing == "release" for change in diff):
+        return "No capacity setting changes. A release is assumed to need what the last one did."
+    return "Nothing in this change affects capacity."
 
 
-def _catches(subject: Subject) -> list[str]:
-    """Return the reasons for caution with a change that does no harm, the worst first."""
-    clauses = [effect.clause for effect in side_effects(subject) if effect.lasts]
-    if _has_run(subject.report):
-        clauses += [parts.far_off(subject.report.backtest), _untested(subject)]
-    return list(filter(None, clauses))
+def _worst_caution(subject: Subject) -> str:
+    """Return the clause on the worst reason for caution with a change that does no harm."""
+    worst = candidate_outcome(subject).cautions[0]
+    if worst == "side-effect":
+        return next(effect.clause for effect in side_effects(subject) if effect.lasts)
+    if worst == "poor-replay":
+        return parts.far_off(subject.report.backtest)
+    return _untested(subject)
 
 
 def _untested(subject: Subject) -> str:
@@ -203,15 +220,15 @@ def _worst_harm(subject: Subject) -> tuple[str, list[str]]:
     elif checks:
         clause, first = check_prediction(checks[0]), checks[0].workload
     else:
-        return "the change is worse than the cluster as it is", list(_stored(report))
+        return "the change is worse than the cluster as it is", list(report.verdict.lines)
     harmed = dict.fromkeys(harm.workload for harm in report.rulings_of(name, "harm"))
     others = [workload for workload in harmed if workload not in {"", first}]
     also = f"The change also harms {named(others)}." if others else ""
-    return clause, [also, _saving_despite_outages(report, subject.candidate)]
+    return clause, [also, _saving_despite_outages(subject)]
 
 
 def _missing(subject: Subject) -> str:
-    """Return why a change has no verdict, or "" if only its stored summary says that."""
+    """Return why a change has no verdict, or "" if only the lines of the ranking say that."""
     report, name = subject.report, subject.candidate.name
     if not report.is_complete:
         return "not all runs have finished"
@@ -226,16 +243,15 @@ def _missing(subject: Subject) -> str:
     return reason
 
 
-def _saving_despite_outages(report: ComparisonReport, candidate: CandidateReport) -> str:
+def _saving_despite_outages(subject: Subject) -> str:
     """Return what a change would save if downtime is its only harm. Any other saving may come from missing pods."""
-    cost = _difference(report, candidate, parts.MONTHLY)
-    has_gaps = bool(report.coverage and report.coverage.gaps_of(candidate.name))
-    if cost is None or cost.outcome != "better" or parts.is_negligible(cost) or has_gaps or not report.is_complete:
+    stated = candidate_outcome(subject).cost
+    if stated is None or stated.monthly >= 0 or stated.doubt == "small-saving":
         return ""
-    blocking = (ruling for ruling in report.rulings_of(candidate.name) if ruling.blocks)
-    if any(family_of(ruling.metric) != "downtime" for ruling in blocking) or _is_small_saving(report, cost):
+    blocking = (ruling for ruling in subject.report.rulings_of(subject.candidate.name) if ruling.blocks)
+    if any(family_of(ruling.metric) != "downtime" for ruling in blocking):
         return ""
-    return f"It would save {_monthly(report, cost)}."
+    return f"It would save {_monthly(subject.report, stated)}."
 
 
 def _effect(subject: Subject) -> str:
@@ -245,17 +261,18 @@ def _effect(subject: Subject) -> str:
     rebuilt = report.review.rebuilt_of(candidate.name) if report.review else None
     later = sentence(later_cost(rebuilt)) if rebuilt and rebuilt.costs_more else ""
     releases = deciding_releases(candidate, cost)
-    if cost is not None and (cost.outcome != "no difference" or is_priced_rise(candidate, cost)):
-        if parts.is_negligible(cost):
-            return later or "The cost is about the same."
-        verb = "May save" if _is_small_saving(report, cost) else "Saves"
-        now = f"Costs {_monthly(report, cost)} more" if cost.median > 0 else f"{verb} {_monthly(report, cost)}"
+    stated = candidate_outcome(subject).cost
+    if stated is not None and stated.monthly:
+        verb = "May save" if stated.doubt == "small-saving" else "Saves"
+        now = f"Costs {_monthly(report, stated)} more" if stated.monthly > 0 else f"{verb} {_monthly(report, stated)}"
         if releases is not None:
             return f"{now}, {ONCE_REPLACED}. {later}".strip()
         return f"{now} at first. {later}" if later else f"{now}."
+    if cost is not None and is_clear(candidate, cost):
+        return later or "The cost is about the same."
     if of_cost := later or (no_saving_sentences(releases) if releases else ""):
         return of_cost
-    news = subject.outcome(without="evictions") or requests_sentence(report, candidate) or _gains(report, candidate)
+    news = governed_outcome(subject) or requests_sentence(report, candidate) or _gains(report, candidate)
     return f"{news} {_without_clear_change(cost, rebuilt)}".strip()
 
 
@@ -283,43 +300,18 @@ def _gains(report: ComparisonReport, candidate: CandidateReport) -> str:
     return f"It improves {some_of(told, 2)}." if told else ""
 
 
-def _monthly(report: ComparisonReport, cost: Difference) -> str:
-    amounts = parts.cost_by_seed(report, cost.candidate)
-    shown = parts.supported(cost.median, amounts)
-    candidate = next(candidate for candidate in report.candidates if candidate.name == cost.candidate)
-    if deciding_releases(candidate, cost):
-        # Its seeds differ by whole nodes, and one digit of their mean would contradict the table.
-        shown = float(f"{cost.median:.2g}")
-    text = f"{money(abs(shown), report.currency)} a month"
+def _monthly(report: ComparisonReport, cost: StatedCost) -> str:
+    text = f"{money(abs(cost.monthly), report.currency)} a month"
     if cost.share is not None:
-        text += (
-            f" ({share_of(cost.share * shown / cost.median)})" if shown != cost.median else f" ({share_of(cost.share)})"
-        )
+        text += f" ({share_of(cost.share)})"
     if report.is_estimate:
         return f"an estimated {text}"
-    return text if shown == cost.median else f"about {text}"
+    return f"about {text}" if cost.is_rounded else text
 
 
 def cost_of(report: ComparisonReport, candidate: CandidateReport) -> Difference | None:
     """Return a candidate's difference in the monthly cost, or in node-hours if no node has a price."""
     return _difference(report, candidate, parts.MONTHLY) or _difference(report, candidate, "nodeHours")
-
-
-def cost_doubt(report: ComparisonReport, cost: Difference) -> str:
-    """Return why a difference in cost may not be real, or "" if there is no doubt."""
-    if cost.backtest_error is not None:
-        return "within the backtest error"
-    if _is_small_saving(report, cost):
-        return f"a saving of under {LEAST_SAVING:.0%} may not be real"
-    if cost.is_noise:
-        return "within noise"
-    return FEW_SEEDS if cost.is_indicative else ""
-
-
-def _is_small_saving(report: ComparisonReport, cost: Difference) -> bool:
-    if any(candidate.name == cost.candidate and candidate.priced_by == "requests" for candidate in report.candidates):
-        return False
-    return report.backtest is not None and -LEAST_SAVING < (cost.share or 0.0) < 0
 
 
 def _difference(report: ComparisonReport, candidate: CandidateReport, metric: str) -> Difference | None:

@@ -48,6 +48,7 @@ def new_answer(simulation: Observed, result: Result) -> Result:
     if result["unappliedEdits"] == 0 and result["outcome"] == _NO_HARM:
         candidates = [{"name": candidate["name"], "outcome": APPLIED} for candidate in result["candidates"]]
         answer |= {"outcome": APPLIED, "candidates": candidates}
+        answer.pop("headline", None)
         if "payback" not in result:
             answer["message"] = _NEVER_ANSWERED
             answer.pop("saving", None)

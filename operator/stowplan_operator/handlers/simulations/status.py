@@ -13,7 +13,7 @@ from stowplan_operator.handlers.conditions import Condition, condition, conditio
 from stowplan_operator.handlers.model_status import ModelVerdict
 from stowplan_operator.handlers.names import ACCEPTED, FINISHED, HARMLESS, READY, SIMULATION, SUCCEEDED
 from stowplan_operator.handlers.observed import Observed, entries, integer, mapping, text
-from stowplan_operator.resources.run_status import APPLIED, RunResult, Summary
+from stowplan_operator.resources.run_status import APPLIED, OUTCOMES, RunResult, Summary
 from stowplan_operator.simulations.messages import (
     COMPLETED,
     COST_INCREASE,
@@ -125,6 +125,8 @@ def _summary(answer: Result, line: str) -> dict[str, Any]:
         columns["outcome"] = advice_outcome(mapping(answer["advice"]))
     elif outcome := payback_outcome(answer):
         columns["outcome"] = outcome
+    if "outcome" in columns and ("headline" not in columns or columns["outcome"] not in OUTCOMES):
+        columns["headline"] = columns["outcome"]
     return columns | {"message": shorten(line, _LONGEST_COLUMN, placeholder=" ...")}
 
 

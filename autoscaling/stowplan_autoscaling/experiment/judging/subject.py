@@ -1,4 +1,4 @@
-"""Decide what a change is about: its workloads, the outcome that it governs, and the findings that it bears on."""
+"""Decide what a change is about: its workloads, and the findings that it bears on."""
 
 from __future__ import annotations
 
@@ -7,25 +7,14 @@ from functools import cached_property
 from typing import Final
 
 from stowplan_autoscaling.ecosystem.workloads import simulated_kind
-from stowplan_autoscaling.experiment.amounts import amount, counted
 from stowplan_autoscaling.experiment.comparison import CandidateReport, ComparisonReport, Difference, Finding, Ruling
 from stowplan_autoscaling.experiment.edit_effect import EditEffect, RunState, effect_on
 from stowplan_autoscaling.inputs.keys import LONG_RUNNING, Key
 from stowplan_autoscaling.results.findings import chains, is_broken
 from stowplan_autoscaling.results.findings.symptom_code import SYMPTOM
-from stowplan_autoscaling.spec.measures import NOTABLE_WAIT
-
-from .profiles import has_own_nodes
 
 _POD_AUTOSCALERS: Final = ("HorizontalPodAutoscaler", "ScaledObject")
-_OF_JOBS: Final = ("podsWaited", "meanWait", "longestWait", "podsKilled", "podsRetried")
-_OF_CLUSTER: Final = {
-    "podsWaited": f"Job pods that wait over {NOTABLE_WAIT} s for a node",
-    "podsKilled": "Job pods that are killed",
-    "nodes.mean": "Nodes",
-    "evictions": "Evictions",
-}
-"""The outcomes that a change of the nodes or of placement governs. The first that moves is named."""
+OF_JOBS: Final = ("podsWaited", "meanWait", "longestWait", "podsKilled", "podsRetried")
 
 
 @dataclass(frozen=True)
@@ -48,6 +37,18 @@ class Subject:
         return not diff or any(change.bearing == "capacity" and not change.workloads for change in diff)
 
     @property
+    def has_gaps(self) -> bool:
+        """Return whether the runs left out something that affects this change."""
+        coverage = self.report.coverage
+        return coverage is not None and bool(coverage.gaps_of(self.candidate.name))
+
+    @property
+    def has_run(self) -> bool:
+        """Return whether runs decide about the change, and not its diff or a static check."""
+        review = self.report.review
+        return bool(self.report.seeds) and (review is None or review.stage == "runs")
+
+    @property
     def changes_autoscalers(self) -> bool:
         """Return whether the change edits an HPA or a ScaledObject."""
         return any(Key.parse(name).kind in _POD_AUTOSCALERS for name in self.objects)
@@ -55,7 +56,7 @@ class Subject:
     @property
     def concerns_jobs(self) -> bool:
         """Return whether the change edits pods that run once, or moves their figures beyond noise."""
-        if any(self.has_moved(metric) for metric in _OF_JOBS):
+        if any(self.has_moved(metric) for metric in OF_JOBS):
             return True
         return any(
             simulated_kind(Key.parse(effect.workload).kind) not in LONG_RUNNING
@@ -70,20 +71,6 @@ class Subject:
     def is_chance(self, ruling: Ruling) -> bool:
         """Return whether a ruling is an unproven loss that blocks nothing, and is not about a changed workload."""
         return ruling.kind == "undecided" and not ruling.blocks and ruling.workload not in self.objects
-
-    def outcome(self, without: str = "") -> str:
-        """Return a sentence on the outcome that the changed settings govern, or "" if none but `without` moves."""
-        if self.changes_autoscalers:
-            return self._replicas()
-        # Nodes and evictions say nothing of a profile if they come from a restart.
-        governs_nodes = self.is_cluster_wide and has_own_nodes(self.candidate)
-        for metric, title in _OF_CLUSTER.items():
-            # The line about the cost has the nodes of a change of workloads.
-            if (governs_nodes or metric in _OF_JOBS) and metric != without and self.has_moved(metric):
-                before, after = (amount(self._value(side, metric), "") for side in (self.baseline, self.candidate))
-                if before != after:
-                    return f"{title} would go from {before} to {after}."
-        return ""
 
     def fixed(self) -> list[Finding]:
         """Return the problems of every seed of the baseline that the candidate has in none."""
@@ -139,15 +126,6 @@ class Subject:
         is_offered = found.trial == "failed" or any(edit.object in self.objects for edit in found.edits)
         return bool(found.cost.monthly) and is_offered
 
-    def _replicas(self) -> str:
-        effects = [effect for effect in self.candidate.workloads if effect.workload in self.objects]
-        if not effects or all(effect.doubt for effect in effects):
-            return ""
-        before = amount(round(sum(effect.before.replicas for effect in effects), 1), "pods")
-        after = amount(round(sum(effect.after.replicas for effect in effects), 1), "pods")
-        whose = Key.parse(effects[0].workload).path if len(effects) == 1 else counted(len(effects), "workload")
-        return f"The mean replicas of {whose} would go from {before} to {after}." if before != after else ""
-
     def has_moved(self, metric: str) -> bool:
         """Return whether the candidate differs from the baseline in a metric, beyond noise."""
         difference = self.difference(metric)
@@ -160,9 +138,3 @@ class Subject:
     @cached_property
     def _differences(self) -> dict[str, Difference]:
         return {found.metric: found for found in self.report.differences if found.candidate == self.candidate.name}
-
-    @staticmethod
-    def _value(candidate: CandidateReport, metric: str) -> float:
-        if metric == "nodes.mean" and candidate.transition:
-            return round(candidate.transition.nodes_after, 1)
-        return round(candidate.metrics[metric].median, 1)

@@ -1,0 +1,124 @@
+"""Sort what a change makes worse, without harm, into what lasts and what ends once pods and nodes are replaced."""
+
+from __future__ import annotations
+
+from collections.abc import Sequence
+from math import ceil
+from typing import Final
+
+from stowplan_autoscaling.experiment.comparison import Difference, Ruling, SideEffectReport
+from stowplan_autoscaling.results.levels import rounded
+from stowplan_autoscaling.results.releases import RELEASES
+from stowplan_autoscaling.results.review import REBUILT
+from stowplan_autoscaling.spec.measures import LOSS_RISKS, family_of
+
+from .outcomes import COSTS, FOOTPRINT
+from .subject import Subject
+
+_OF_EVICTIONS: Final = frozenset({"downtime", "unserved", "capacityWait", "workRepeated"})
+"""An eviction can cause these, so they end when the evictions do."""
+_NOTABLE_SPEND: Final = 0.01
+
+
+def side_effects_of(subject: Subject) -> tuple[SideEffectReport, ...]:
+    """Return the side effects of a change, the worst first. Its cost is none of them."""
+    rulings = rulings_to_list(subject.report.rulings_of(subject.candidate.name, "price", "undecided"))
+    rulings = [ruling for ruling in rulings if ruling.kind == "price" or _is_likely(subject, ruling)]
+    # The replay and the rehearsed releases may both show that a workload loses its redundancy.
+    at_risk = {
+        ruling.workload for ruling in rulings if ruling.kind == "price" and family_of(ruling.metric) in LOSS_RISKS
+    }
+    rulings = [ruling for ruling in rulings if ruling.check != RELEASES or ruling.workload not in at_risk]
+    rulings.sort(key=lambda ruling: (ruling.kind != "price", not subject.is_about(ruling)))
+    ruled = [
+        SideEffectReport(kind="ruling", lasts=_lasts(subject, ruling), is_decided=ruling.kind == "price", ruling=ruling)
+        for ruling in rulings
+    ]
+    effects = _unused_commitment(subject), *ruled, _unfinished_deletion(subject), _more_evictions(subject)
+    return tuple(effect for effect in effects if effect is not None)
+
+
+def is_about_cost(ruling: Ruling) -> bool:
+    """Return whether a ruling is on the cost or the replicas, which an answer gives as figures."""
+    is_later_cost = ruling.kind == "price" and ruling.check == REBUILT and not ruling.workload
+    return is_later_cost or ruling.metric in {*COSTS, FOOTPRINT}
+
+
+def rulings_to_list(rulings: Sequence[Ruling]) -> list[Ruling]:
+    """Return the other rulings."""
+    return [ruling for ruling in rulings if not is_about_cost(ruling)]
+
+
+def _is_likely(subject: Subject, ruling: Ruling) -> bool:
+    """Return whether an undecided loss, which would be no harm, hits a changed workload in every seed."""
+    difference = subject.difference(ruling.metric)
+    if ruling.blocks or subject.is_chance(ruling) or difference is None:
+        return False
+    return difference.worse == difference.seeds
+
+
+def _more_evictions(subject: Subject) -> SideEffectReport | None:
+    """Return the evictions that a change adds, unless chance explains them."""
+    evictions = subject.difference("evictions")
+    if evictions is None or evictions.is_noise or evictions.median <= evictions.tolerance:
+        return None
+    later = _later_evictions(subject)
+    lasts = later is None or sum(later.values()) > subject.baseline.metrics["evictions"].high
+    is_decided = not evictions.is_indicative or not lasts
+    if not is_decided and _may_be_chance(subject, evictions):
+        return None
+    usual = subject.baseline.evictions
+    added = {name: rounded(count - usual.get(name, 0.0)) for name, count in subject.candidate.evictions.items()}
+    return SideEffectReport(
+        kind="evictions",
+        lasts=lasts,
+        is_decided=is_decided,
+        amount=ceil(evictions.median),
+        by_workload={name: count for name, count in added.items() if count > 0},
+    )
+
+
+def _may_be_chance(subject: Subject, evictions: Difference) -> bool:
+    """Return whether some seed shows no rise, or only workloads change and the evictions less than double."""
+    if evictions.worse < evictions.seeds:
+        return True
+    return not subject.is_cluster_wide and evictions.share is not None and evictions.share < 1
+
+
+def _lasts(subject: Subject, ruling: Ruling) -> bool:
+    review = subject.report.review
+    if review and ruling.check == "rollout":
+        # A rollout that waits for room keeps its pods, but one that stops them all does so at every release.
+        own = (slow for slow in review.slowed if (slow.candidate, slow.check) == (ruling.candidate, ruling.check))
+        return any(slow.is_downtime for slow in own if slow.workload == ruling.workload)
+    later, transition = _later_evictions(subject), subject.candidate.transition
+    if later is None or transition is None or family_of(ruling.metric) not in _OF_EVICTIONS:
+        return True
+    if not ruling.workload:
+        return bool(later) or not transition.evictions
+    return ruling.workload in later or ruling.workload not in transition.evictions
+
+
+def _later_evictions(subject: Subject) -> dict[str, int] | None:
+    """Return the evictions that are no part of the change's transition, or None if no transition evicts a pod."""
+    transition = subject.candidate.transition
+    return transition.later_evictions if transition and transition.evictions else None
+
+
+def _unfinished_deletion(subject: Subject) -> SideEffectReport | None:
+    """Return that a change which deletes a NodePool leaves old nodes, as a pod with do-not-disrupt makes it do."""
+    review, transition = subject.report.review, subject.candidate.transition
+    if review is None or transition is None or not transition.remaining_nodes:
+        return None
+    changes = review.diff_of(subject.candidate.name)
+    if not any(change.kind == "NodePool" and change.action == "deleted" for change in changes):
+        return None
+    return SideEffectReport(kind="undrained-nodes", amount=len(transition.remaining_nodes))
+
+
+def _unused_commitment(subject: Subject) -> SideEffectReport | None:
+    cost = subject.baseline.metrics.get("costPerMonth")
+    unused = subject.candidate.unused_commitment - subject.baseline.unused_commitment
+    if cost is None or unused < max(_NOTABLE_SPEND * cost.median, 1):
+        return None
+    return SideEffectReport(kind="unused-commitment", amount=rounded(unused))

@@ -1,0 +1,152 @@
+"""Decide which change of cost an answer states, how sure that is, and which rises a cost gate reads."""
+
+from __future__ import annotations
+
+from collections.abc import Iterator, Sequence
+from math import floor, log10
+from typing import Final
+
+from stowplan_autoscaling.experiment.comparison import (
+    CandidateReport,
+    ComparisonReport,
+    CostDoubt,
+    Difference,
+    GatedRise,
+    StatedCost,
+)
+from stowplan_autoscaling.results.levels import rounded
+from stowplan_autoscaling.results.releases import AfterReleases
+
+from .case import LEAST_SAVING
+from .subject import Subject
+
+_MONTHLY: Final = "costPerMonth"
+SAME_COST: Final = 0.02
+"""Seeds agree on a difference in cost if their range is within this share of it."""
+_PETTY_AMOUNT: Final = 2
+_PETTY_SHARE: Final = 0.001
+
+
+def stated_cost(subject: Subject) -> StatedCost | None:
+    """Return the change of the monthly cost that the runs support, or None if they do not tell."""
+    report, candidate = subject.report, subject.candidate
+    cost = subject.difference(_MONTHLY)
+    if cost is None or subject.has_gaps or not report.is_complete:
+        return None
+    releases = deciding_releases(candidate, cost)
+    if releases is not None and releases.before is None:
+        return None
+    doubt = doubt_of(report, cost) if cost.median else ""
+    if not is_clear(candidate, cost) or is_negligible(cost) or not cost.median:
+        return StatedCost(monthly=0.0, share=0.0, doubt=doubt)
+    monthly = supported(cost.median, cost_by_seed(report, candidate.name))
+    if releases is not None:
+        # Its seeds differ by whole nodes, and one digit of their mean would contradict the table.
+        monthly = float(f"{cost.median:.2g}")
+    share = None if cost.share is None else rounded(cost.share * monthly / cost.median)
+    return StatedCost(monthly=monthly, share=share, is_rounded=monthly != cost.median, doubt=doubt)
+
+
+def gated_rises(subject: Subject) -> Iterator[GatedRise]:
+    """Yield each rise that a cost gate reads. A rise that is noise is none, unless the candidate has a `gated_rise`."""
+    review, candidate = subject.report.review, subject.candidate
+    rebuilt = review.rebuilt_of(candidate.name) if review else None
+    if rebuilt and rebuilt.costs_more:
+        yield GatedRise(basis="rebuilt", monthly=rebuilt.rise, share=rebuilt.share)
+    cost = subject.difference(_MONTHLY)
+    if cost is None:
+        hours = subject.difference("nodeHours")
+        if hours is not None and hours.median > 0 and not hours.is_noise:
+            yield GatedRise(basis="difference", monthly=None, share=hours.share)
+        return
+    rise = 0.0 if cost.is_noise else cost.median
+    if (releases := candidate.after_releases) is not None:
+        if _is_above(releases.rise, max(rise, 0.0)):
+            yield GatedRise(basis="releases", monthly=releases.rise, share=releases.share)
+        if _is_above(releases.replayed_rise, max(rise, 0.0)):
+            yield GatedRise(
+                basis="replay", monthly=releases.replayed_rise, share=_share(subject, releases.replayed_rise)
+            )
+    if candidate.gated_rise is None:
+        if rise > 0:
+            yield GatedRise(basis="difference", monthly=rise, share=cost.share)
+    elif candidate.gated_rise > 0:
+        yield GatedRise(
+            basis="requests" if _is_above(candidate.gated_rise, cost.median) else "difference",
+            monthly=candidate.gated_rise,
+            share=_share(subject, candidate.gated_rise),
+        )
+
+
+def _is_above(monthly: float, other: float) -> bool:
+    return round(monthly, 1) > round(other, 1)
+
+
+def _share(subject: Subject, monthly: float) -> float | None:
+    today = subject.baseline.metrics[_MONTHLY].median
+    return rounded(monthly / today) if today else None
+
+
+def doubt_of(report: ComparisonReport, cost: Difference) -> CostDoubt:
+    """Return why a difference in cost may not be real, or "" if there is no doubt."""
+    if cost.backtest_error is not None:
+        return "backtest"
+    if _is_small_saving(report, cost):
+        return "small-saving"
+    if cost.is_noise:
+        return "noise"
+    return "few-seeds" if cost.is_indicative else ""
+
+
+def is_clear(candidate: CandidateReport, cost: Difference) -> bool:
+    """Return whether the seeds or the price of the requests show that the cost changes."""
+    return cost.outcome != "no difference" or _is_priced_rise(candidate, cost)
+
+
+def is_negligible(cost: Difference) -> bool:
+    """Return whether a difference in the monthly cost is small both as an amount and as a share."""
+    return cost.metric == _MONTHLY and abs(cost.median) < _PETTY_AMOUNT and abs(cost.share or 1.0) < _PETTY_SHARE
+
+
+def cost_by_seed(report: ComparisonReport, name: str) -> list[float]:
+    """Return what a candidate adds to the monthly cost in each seed, or nothing if no verdict or gate reads that."""
+    cost = next((found for found in report.differences if (found.candidate, found.metric) == (name, _MONTHLY)), None)
+    is_gated = any(candidate.name == name and candidate.gated_rise is not None for candidate in report.candidates)
+    if cost is None or (not is_gated and (cost.outcome == "no difference" or is_negligible(cost))):
+        return []
+    effect = next(candidate.after_releases for candidate in report.candidates if candidate.name == name)
+    if effect is not None and effect.sets_cost:
+        return list(effect.rises)
+    if effect is not None and effect.restarts_one_side:
+        # The replays include a restart that the difference leaves out.
+        return []
+    metrics = {candidate.name: candidate.metrics for candidate in report.candidates}
+    pairs = zip(metrics[report.baseline][_MONTHLY].values, metrics[name][_MONTHLY].values, strict=True)
+    return [new - old for old, new in pairs if old is not None and new is not None]
+
+
+def supported(value: float, amounts: Sequence[float]) -> float:
+    """Return a value without the digits in which the seeds' `amounts` differ. Its first digit always stays."""
+    spread = max(amounts, default=0.0) - min(amounts, default=0.0)
+    if not value or spread <= SAME_COST * abs(value):
+        return value
+    return round(value, -floor(log10(min(spread, abs(value)))))
+
+
+def deciding_releases(candidate: CandidateReport, cost: Difference | None) -> AfterReleases | None:
+    """Return a candidate's rehearsed releases if they, and not its replay, are the answer about its cost."""
+    effect = candidate.after_releases
+    if effect is None or cost is None or not effect.is_whole_change:
+        return None
+    return effect if effect.is_clear or cost.outcome == "no difference" else None
+
+
+def _is_priced_rise(candidate: CandidateReport, cost: Difference) -> bool:
+    """Return whether a candidate is known to cost more, however little that is of the cluster's cost."""
+    return candidate.priced_by == "requests" and cost.median > 0 and not cost.is_noise
+
+
+def _is_small_saving(report: ComparisonReport, cost: Difference) -> bool:
+    if any(candidate.name == cost.candidate and candidate.priced_by == "requests" for candidate in report.candidates):
+        return False
+    return report.backtest is not None and -LEAST_SAVING < (cost.share or 0.0) < 0
