@@ -17,6 +17,7 @@ from stowplan_autoscaling.experiment.small_run.running import (
     SmallAnswer,
     small_run,
 )
+from stowplan_autoscaling.experiment.small_run.scope import without_cost
 from stowplan_autoscaling.kernel import MINUTE
 from stowplan_autoscaling.spec.gate_conditions import CostLimit
 
@@ -32,6 +33,7 @@ _CLUSTER_VERDICTS: Final = ("no-difference", "inconclusive")
 """Whether a result is one of these depends on the totals of the whole cluster, and on its noise."""
 _MONTHLY: Final = "costPerMonth"
 _LOSSES: Final = ("worse", "trade-off")
+_NEAR_LIMIT: Final = "the nodes that the change needs may cost more or less than the gate allows"
 _MOST_OF_PREVIEW: Final = 0.1
 """Where the whole cluster runs anyway, a larger share of its workloads would delay the answer for too long."""
 _SHORT_WINDOW: Final = 360 * MINUTE
@@ -70,7 +72,7 @@ class Gate:
         tolerances = {found.candidate: found.tolerance for found in report.differences if found.metric == _MONTHLY}
         may_be_loss = any((found.gated_rise or 0.0) > tolerances.get(found.name, 0.0) for found in most.candidates)
         if self._exceeds(report) or self._exceeds(most) or (may_be_loss and set(_LOSSES).intersection(self.fail_on)):
-            return "the nodes that the change needs may cost more or less than the gate allows"
+            return _NEAR_LIMIT
         return ""
 
     def _exceeds(self, report: ComparisonReport) -> bool:
@@ -98,10 +100,12 @@ def small_answer(
     executor: Executor,
     listener: Listener,
     namespaces: Collection[str] = (),
+    *,
+    needs_price: bool = True,
 ) -> ComparisonReport:
     """Return the answer of the small run, which is incomplete if it was stopped. Raises NeedsWholeClusterError.
 
-    `namespaces` is as for `small_run`.
+    `namespaces` and `needs_price` are as for `small_run`.
     """
     if question.drills is not None:
         raise NeedsWholeClusterError("drills need it")
@@ -112,10 +116,12 @@ def small_answer(
         answer = small_run(
             plan, results, executor, stop=question.stop, listener=listener, is_settled=gate.is_settled,
             fails_on_harm=HARM in gate.fail_on, namespaces=namespaces,
+            needs_all_seeds=question.seeds is not None, needs_price=needs_price,
             most_of_cluster=MOST_OF_CLUSTER if question.quick else _MOST_OF_PREVIEW,
         )  # fmt: skip
     except Failures:
         raise NeedsWholeClusterError("a small run could not be finished") from None
     if answer.report.is_complete and (doubt := gate.doubt(answer)):
-        raise NeedsWholeClusterError(doubt)
+        changed = [name for name in plan.loaded if name != plan.baseline]
+        raise NeedsWholeClusterError(doubt, without_cost(answer.report, changed) if doubt == _NEAR_LIMIT else None)
     return answer.report

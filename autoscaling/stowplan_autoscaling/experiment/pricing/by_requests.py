@@ -36,6 +36,8 @@ _OTHER_RATIO: Final = 1.15
 """An instance type is another choice if its ratio of memory to CPU differs from today's by this factor."""
 _OF_IDLE_RESOURCE: Final = 0.15
 """A resource that does not hold a pool may add at most this share to a price, which is the accuracy of that price."""
+_MANY_NODES: Final = 30
+"""In a cluster of this many nodes, whole runs differ by more than half a node by chance."""
 _FEW_PODS: Final = 0.1
 """Room that at most this share of a pool's pods fit is likely to stay empty."""
 
@@ -88,6 +90,15 @@ class RequestPrice:
                 shares[index][name] = float(pods[index] / sum(pods))
         return [PoolChange(*pair, own) for pair, own in zip(pairs, shares, strict=True) if own]
 
+    @cached_property
+    def is_slight(self) -> bool:
+        """Return whether the price is too small for the nodes of whole runs to show."""
+        nodes = self._before.mean_nodes
+        if nodes < _MANY_NODES:
+            return False
+        half_a_node = HOURS_PER_MONTH * self._before.hourly / nodes / 2
+        return sum(abs(float(self._monthly(pool).mean())) for pool in self.pools) < half_a_node
+
     def objections(self) -> Iterator[str]:
         """Yield a clause for each reason why the requests cannot set the price."""
         for pool in self.pools:
@@ -98,9 +109,9 @@ class RequestPrice:
             requested = np.zeros(2)
             for pods in pool.before.workloads.values():
                 requested += pods.size * pods.number.mean()
-            if np.any(np.abs(growth) > _SMALL_SHARE * requested):
+            if np.any(np.abs(growth) > _SMALL_SHARE * requested) and not self.is_slight:
                 yield f"the requests of {title_of(pool.before)} move by more than {_SMALL_SHARE:.0%}"
-            if self._is_priced_by_idle_resource(pool, growth, requested):
+            if self._is_priced_by_idle_resource(pool, growth, requested) and not self.is_slight:
                 yield f"the change is mostly of a resource that does not hold {title_of(pool.before)}"
             if self._monthly(pool).mean() < 0 and pool.after.held_by("kept").any():
                 yield f"a rule against scale-down may keep the room that is freed in {title_of(pool.before)}"

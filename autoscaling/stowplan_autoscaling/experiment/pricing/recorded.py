@@ -60,6 +60,11 @@ class RecordedCluster:
         """Return the recorded numbers of nodes, or that of the snapshot."""
         return self._recorded(NODES) or Held.of([(0.0, len(self._loaded.of("Node")))])
 
+    @property
+    def mean_nodes(self) -> float:
+        """Return the mean number of nodes over the window."""
+        return self.node_counts.mean(0.0, self._seconds)
+
     @cached_property
     def requested(self) -> dict[str, Requested]:
         """Return the requests by workload."""

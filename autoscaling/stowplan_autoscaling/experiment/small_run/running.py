@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Callable, Collection, Iterable, Iterator, Mapping
 from dataclasses import replace
+from itertools import chain
 from pathlib import Path
 from typing import Final, NamedTuple
 
@@ -14,14 +15,17 @@ from stowplan_autoscaling.experiment.comparison import COMPARISON_FILE, SMALL_RU
 from stowplan_autoscaling.experiment.confidence.coverage import changes_of
 from stowplan_autoscaling.experiment.executors.cell import Cell, folder_of
 from stowplan_autoscaling.experiment.executors.executor import Executor, Listener, Silent
-from stowplan_autoscaling.experiment.executors.runner import Runner
+from stowplan_autoscaling.experiment.executors.runner import Progress, Runner
+from stowplan_autoscaling.experiment.judging.outcomes import HARMS
 from stowplan_autoscaling.experiment.measures.run_tables import number, read_rows
 from stowplan_autoscaling.experiment.measuring import Measures
 from stowplan_autoscaling.experiment.plan import Plan
 from stowplan_autoscaling.experiment.pricing.by_requests import RequestPrice
 from stowplan_autoscaling.experiment.pricing.placement import Placement, size_of
 from stowplan_autoscaling.experiment.pricing.recorded import RecordedCluster
-from stowplan_autoscaling.inputs.keys import Key
+from stowplan_autoscaling.inputs.keys import BATCH, Key
+from stowplan_autoscaling.loading.load import LoadedSimulation
+from stowplan_autoscaling.spec.measures import family_of
 
 from . import rules
 from .cutting import cut_down, node_start, with_late_pods
@@ -33,10 +37,19 @@ MOST_OF_CLUSTER: Final = 0.5
 _LEAST_SURE: Final = 0.25
 """A saving is claimed only if whole nodes give at least this share of it. `make test-small-run` checks the choice."""
 _LATE_FOLDER: Final = "late-pods"
+_STEP: Final = "replaying the changed workloads"
+_LATE_STEP: Final = "replaying with pods that wait for a node"
 
 
 class NeedsWholeClusterError(Exception):
-    """The small run cannot decide. The message is a clause that says why."""
+    """The small run cannot decide. The message is a clause that says why.
+
+    `about_harm` is the answer without a cost, if only the price is in doubt.
+    """
+
+    def __init__(self, reason: str, about_harm: ComparisonReport | None = None) -> None:
+        super().__init__(reason)
+        self.about_harm = about_harm
 
 
 class SmallAnswer(NamedTuple):
@@ -57,17 +70,23 @@ def small_run(
     is_settled: Callable[[ComparisonReport], bool] = lambda _: False,
     fails_on_harm: bool = False,
     namespaces: Collection[str] = (),
+    needs_all_seeds: bool = True,
+    needs_price: bool = True,
 ) -> SmallAnswer:
     """Return the answer of a plan's small run, whose runs go into a folder of their own under `root`.
 
     `is_settled` says whether further harm would leave an answer's outcome as it is. `namespaces` are the only ones
     whose load the plan has, if it lacks any. The answer is incomplete if `stop` returned true.
-    With `fails_on_harm`, a settled answer needs no price. Raises NeedsWholeClusterError, and what `compare` raises.
+    With `fails_on_harm`, a settled answer needs no price. Without `needs_all_seeds`, the first seed may be enough.
+    Without `needs_price`, harm is judged even if the price is in doubt.
+    Raises NeedsWholeClusterError, and what `compare` raises.
     """
     attempt = _Attempt(plan, most_of_cluster, str(Path(root, SMALL_RUN_FOLDER)), executor, stop, listener or Silent())
     if namespaces and (others := sorted(name for name in attempt.reach if Key.parse(name).namespace not in namespaces)):
         raise NeedsWholeClusterError(f"the change reaches {others[0]}, in another namespace")
-    return attempt.answer(is_settled, fails_on_harm=fails_on_harm)
+    return attempt.answer(
+        is_settled, fails_on_harm=fails_on_harm, needs_all_seeds=needs_all_seeds, needs_price=needs_price
+    )
 
 
 def _refuse(reasons: Iterable[str]) -> None:
@@ -105,47 +124,76 @@ class _Attempt:
         self._plan = replace(plan, loaded=loaded_small, small_run=self._small)
         self._first = {cell.candidate: cell for cell in plan.cells if cell.seed == plan.seeds[0]}
 
-    def answer(self, is_settled: Callable[[ComparisonReport], bool], *, fails_on_harm: bool) -> SmallAnswer:
+    def answer(
+        self, is_settled: Callable[[ComparisonReport], bool], *, fails_on_harm: bool, needs_all_seeds: bool,
+        needs_price: bool,
+    ) -> SmallAnswer:  # fmt: skip
         """Return the answer, or raise NeedsWholeClusterError."""
         found = self._run(self._plan, self._root, list(self._first.values()))
         if found is None:
-            return SmallAnswer(self._compared(), {})
+            return SmallAnswer(self._compared(self._plan), {})
         _refuse(self._unplaced())
         run_rules = {name: self._rules_of(name, changes) for name, changes in self._changes.items()}
-        for name in self._changes:
-            _refuse(run_rules[name].objections_to_room())
-            if not fails_on_harm:
-                _refuse(_objections_to_price(self._price(name, found), run_rules[name]))
-        report = self._compared()
-        plan = self._plan
-        while len(plan.seeds) < len(report.seeds):
-            plan = plan.with_another_seed()
+        for own_rules in run_rules.values():
+            _refuse(own_rules.objections_to_room())
+        doubts = {} if fails_on_harm else self._doubts_about_prices(found, run_rules)
+        if needs_price:
+            _refuse(doubts.values())
+        plan, report = self._with_enough_seeds(needs_all_seeds=needs_all_seeds)
         if not report.is_complete or (runs := self._run(plan, self._root, list(plan.cells))) is None:
             return SmallAnswer(report, {})
-        prices = {name: self._price(name, runs) for name in self._changes}
-        doubts = {name: next(_objections_to_price(prices[name], run_rules[name]), "") for name in prices}
+        doubts = doubts or self._doubts_about_prices(runs, run_rules)
         if fails_on_harm and is_settled(report):
-            return SmallAnswer(without_cost(report, [name for name in prices if doubts[name]]), {})
-        _refuse(filter(None, doubts.values()))
+            return SmallAnswer(without_cost(report, doubts), {})
+        if needs_price:
+            _refuse(doubts.values())
+        prices = {name: self._price(name, runs) for name in self._changes}
+        doubt = next(iter(doubts.values()), "")
         if not is_settled(report):
-            for name, price in prices.items():
-                _refuse(run_rules[name].objections_to_verdict(price.growth))
-            _refuse(self._objections_to_late_pods(found, report))
+            of_rules = (run_rules[name].objections_to_verdict(price.growth) for name, price in prices.items())
+            if objection := next(chain(*of_rules, self._objections_to_late_pods(found, report)), ""):
+                # The price comes first, so that the stored reason is the same with and without `needs_price`.
+                raise NeedsWholeClusterError(doubt or objection)
+        if doubt:
+            raise NeedsWholeClusterError(doubt, without_cost(report, self._changes))
         fluid = {name: price for name, price in prices.items() if not any(price.objections())}
         return SmallAnswer(report, {name: price.in_whole_nodes() for name, price in fluid.items()})
 
-    def _compared(self) -> ComparisonReport:
-        report = compare(self._plan, self._root, self._executor, stop=self._stop, listener=self._listener)
+    def _doubts_about_prices(
+        self, runs: Mapping[Cell, Measures], run_rules: Mapping[str, rules.RunRules]
+    ) -> dict[str, str]:
+        """Return a reason for each candidate that only the whole cluster can price."""
+        doubts = {name: next(_objections_to_price(self._price(name, runs), run_rules[name]), "") for name in run_rules}
+        return {name: doubt for name, doubt in doubts.items() if doubt}
+
+    def _with_enough_seeds(self, *, needs_all_seeds: bool) -> tuple[Plan, ComparisonReport]:
+        """Return the plan that ran, and its comparison. No node comes or goes, so seeds rarely differ."""
+        plan = self._plan
+        if not needs_all_seeds and not any(map(_depends_on_chance, plan.loaded.values())):
+            first_seed = replace(plan, seeds=plan.seeds[:1], cells=tuple(self._first.values()), most_seeds=0)
+            report = self._compared(first_seed)
+            if not report.needs_more_seeds and not _serves_worse(report):
+                return first_seed, report
+        self._run(plan, self._root, list(plan.cells), f"{_STEP} again")
+        report = self._compared(plan)
+        while len(plan.seeds) < len(report.seeds):
+            plan = plan.with_another_seed()
+        return plan, report
+
+    def _compared(self, plan: Plan) -> ComparisonReport:
+        report = compare(plan, self._root, self._executor, stop=self._stop, listener=self._listener)
         # The caller writes the answer, if this is the one.
         for name in (COMPARISON_FILE, TABLE_FILE):
             Path(self._root, name).unlink()
         return report
 
-    def _run(self, plan: Plan, root: str, cells: list[Cell]) -> dict[Cell, Measures] | None:
+    def _run(self, plan: Plan, root: str, cells: list[Cell], step: str = _STEP) -> dict[Cell, Measures] | None:
         """Return the measures of some runs, or None if one of them did not finish."""
         runner = Runner(root, plan.load, self._stop)
         if missing := runner.missing(cells):
-            list(runner.run(missing, self._executor, Silent()))
+            if isinstance(self._listener, Progress):
+                self._listener.step(step, len(missing))
+            list(runner.run(missing, self._executor, self._listener))
         return runner.found if len(runner.found) == len(cells) else None
 
     def _unplaced(self) -> Iterator[str]:
@@ -179,11 +227,11 @@ class _Attempt:
             cell = self._first[name]
             if not self._gets_new_pods(cell):
                 continue
-            runs = self._run(late_plan, root, [cell])
+            runs = self._run(late_plan, root, [cell], _LATE_STEP)
             is_harmless = runs is not None and not self._does_new_harm(report, {baseline: found[baseline], **runs})
             # Delay the baseline's pods too, unless the change makes pods larger, which then wait more often.
             if not is_harmless and not self._has_larger_pods(name):
-                runs = self._run(late_plan, root, [baseline, cell])
+                runs = self._run(late_plan, root, [baseline, cell], _LATE_STEP)
                 is_harmless = runs is not None and not self._does_new_harm(report, runs)
             if not is_harmless:
                 yield "the verdict depends on whether new pods wait for a node"
@@ -214,11 +262,26 @@ class _Attempt:
         return bool(_objections(report_of(plan, runs)) - _objections(report))
 
 
+def _depends_on_chance(small: LoadedSimulation) -> bool:
+    """Return whether a small run has Jobs, a queue, or any other load than recorded usage."""
+    has_jobs = bool(small.of(*BATCH) or small.timeline.pods)
+    return has_jobs or any(entry.usage is None or entry.worker for entry in small.spec.demand)
+
+
+def _serves_worse(report: ComparisonReport) -> bool:
+    """Return whether a change serves a workload worse, even by an amount that is no harm."""
+    return any(
+        difference.outcome == "worse" and family_of(difference.metric) in HARMS for difference in report.differences
+    )
+
+
 def _objections_to_price(price: RequestPrice, run_rules: rules.RunRules) -> Iterator[str]:
     """Yield the reasons why only the nodes of a whole run can price a change."""
     if all(map(run_rules.keeps_nodes, price.growth)):
         return
     yield from price.objections()
+    if price.is_slight:
+        return
     _, most = price.in_whole_nodes()
     if (rise := price.monthly.mean()) < 0 and most > _LEAST_SURE * rise:
         yield "few nodes come and go in the window, so the freed room may save none"
