@@ -59,8 +59,10 @@ OF_STARTING_PODS: Final = frozenset(
 )
 """These are out of date once the pod runs."""
 
-OF_EVICTIONS: Final = frozenset({"Evicted", "EvictedByVPA", "Preempted"})
-"""The kubelet, Karpenter, the VPA's updater or the scheduler has ended a pod."""
+SCALE_DOWN: Final = "ScaleDown"
+TAINT_EVICTION: Final = "TaintManagerEviction"
+OF_EVICTIONS: Final = frozenset({"Evicted", "EvictedByVPA", "Preempted", "Preempting", SCALE_DOWN, TAINT_EVICTION})
+"""The kubelet, a node autoscaler, a taint, the VPA's updater or the scheduler has ended a pod."""
 
 OF_RUNTIME: Final = frozenset({"StartError", "ContainerCannotRun"})
 """The container never ran, so the message of its terminated state is the runtime's, and not its own output."""

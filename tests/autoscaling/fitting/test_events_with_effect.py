@@ -56,6 +56,18 @@ def test_harmless_evictions_are_no_finding(objects, events):
     assert symptoms(*objects, *events) == []
 
 
+@pytest.mark.parametrize("reason", ["ScaleDown", "TaintManagerEviction", "Preempting"])
+def test_evictions_by_the_cluster_autoscaler_a_taint_or_the_kubelet_count(reason):
+    (found,) = symptoms(*workload(READY, pods=2), *evictions(5, reason=reason))
+    assert found.evidence["pods"] == 5
+
+
+def test_a_cancelled_deletion_and_an_ordinary_scale_down_are_no_finding():
+    cancelled = {"message": "Cancelling deletion of Pod shop/api"}
+    assert symptoms(*workload(READY), *(told | cancelled for told in evictions(9, reason="TaintManagerEviction"))) == []
+    assert symptoms(*workload(READY), *evictions(3, reason="ScaleDown", source="cluster-autoscaler")) == []
+
+
 def test_the_pods_of_a_workload_with_a_long_name_find_their_owner():
     name = "a" * 60
     (found,) = symptoms(*workload(READY, name), *evictions(5, prefix=name[:58]))

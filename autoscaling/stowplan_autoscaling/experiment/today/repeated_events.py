@@ -16,6 +16,7 @@ from stowplan_autoscaling.loading.dumps.fields import (
     target_key,
 )
 from stowplan_autoscaling.loading.owners import at, dig
+from stowplan_autoscaling.results.event_reasons import SCALE_DOWN
 from stowplan_autoscaling.results.findings import finding
 from stowplan_autoscaling.results.findings.symptom_code import SYMPTOM
 from stowplan_autoscaling.results.quotes import ClusterMessage, Topic
@@ -60,7 +61,7 @@ def _evictions(workload: Object, scalers: Sequence[Object], dump: Dump) -> Findi
     if not isinstance(replicas, int):
         replicas = len(pods)
     lost = sum(message.quote.count for message in sums)
-    if all(message.quote.source == "karpenter" for message in sums):
+    if all(message.quote.source == "karpenter" or message.quote.reason == SCALE_DOWN for message in sums):
         # A DaemonSet loses a pod with every node that goes, and the nodes of a peak are consolidated after it.
         maxima = [most for scaler in scalers if isinstance(most := dig(scaler, "spec", "maxReplicas"), int)]
         if key.kind == "DaemonSet" or lost <= max(_NODE_ROLL, 2 * max(maxima, default=0)):

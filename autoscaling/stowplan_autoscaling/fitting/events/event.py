@@ -12,7 +12,7 @@ from stowplan_autoscaling.fitting.snapshot import Object, seconds_of
 from stowplan_autoscaling.inputs.keys import Key
 from stowplan_autoscaling.loading.owners import at
 from stowplan_autoscaling.loading.schema.kinds import is_event
-from stowplan_autoscaling.results.event_reasons import NORMAL_BUT_TELLING, OF_RUNTIME
+from stowplan_autoscaling.results.event_reasons import NORMAL_BUT_TELLING, OF_RUNTIME, SCALE_DOWN, TAINT_EVICTION
 from stowplan_autoscaling.text.one_line import one_line
 
 STATUS_SOURCE: Final = "stowplan.io/status"
@@ -123,7 +123,14 @@ def read_event(value: Object) -> Event | None:
         last_seen=_first_time(times),
         is_sum=value.get("action") == _SUMMED,
     )
-    return None if _is_termination_message(event) else event
+    return None if _is_termination_message(event) or _evicts_nothing(event) else event
+
+
+def _evicts_nothing(event: Event) -> bool:
+    """Return whether an Event only shares the reason of an eviction: it is about a node, or cancels a deletion."""
+    if event.reason == SCALE_DOWN:
+        return event.subject.kind != "Pod" and not event.is_sum
+    return event.reason == TAINT_EVICTION and event.text.startswith("Cancelling deletion")
 
 
 def _first_time(timestamps: Iterable[object]) -> float | None:
