@@ -378,3 +378,28 @@ def test_a_node_whose_pod_fitted_nowhere_goes_soon_after_that_pod(mode):
     world.keep_pods(0)
     world.run(90)
     assert len(world.nodes) == 0
+
+
+OF_TYPE = {"node.kubernetes.io/instance-type": "m", "stowplan.io/node-pool": "pool"}
+
+
+def test_a_pool_that_recommends_gets_its_capacity_from_a_node_of_its_type():
+    world = World()
+    world.pool(machines=[{"name": "m"}])
+    world.run(20)
+    assert "no node has the label node.kubernetes.io/instance-type=m" in str(world.report().stopped)
+    world.add_node("first", OF_TYPE)
+    world.demand = 12
+    world.run(30)
+    assert (world.report().stopped, world.report().figures.add) == (None, 2)
+    assert world.report().figures.cost > 0
+
+
+@both_modes
+def test_a_stored_pool_without_a_capacity_does_not_begin_to_change_nodes(mode):
+    world = World()
+    world.add_node("first", OF_TYPE)
+    world.pool(mode=mode, machines=[{"name": "m"}], min=3)
+    world.run(30)
+    assert (world.report().stopped.reason, list(world.nodes)) == ("Invalid", ["first"])
+    assert "`capacity: {cpu: 4, memory: 16Gi}`" in str(world.report().stopped)

@@ -17,12 +17,14 @@ from stowplan_autoscaling.kernel import MINUTE, SECOND
 from stowplan_autoscaling.spec.errors import some_of
 from stowplan_autoscaling.supply.cluster_autoscaler.cluster_state import TIMEOUT
 from stowplan_autoscaling.supply.cluster_autoscaler.decisions import UP_IN_COOLDOWN, IncreaseSize, LoopResult
+from stowplan_autoscaling.supply.pools import INSTANCE_TYPE_LABEL
 from stowplan_operator.api.call import Call, Caller
 from stowplan_operator.api.errors import ApiError
 from stowplan_operator.api.kinds import Resource
 from stowplan_operator.api.pool_rights import KWOK_POOLS, POOL_DRAINS
 from stowplan_operator.api.reviews import may_not, review
 from stowplan_operator.resources.node_pool import KWOK, SCALE
+from stowplan_scheduler.objects import Node
 
 from . import report as words
 from .acting import Actor
@@ -67,6 +69,7 @@ class PoolController:
         self._engines: dict[bool, Engine] = {}
         self._behind: set[bool] = set()
         """Engines that have not had the view's last changes. After a failed scan they never will, and are replaced."""
+        self._instance_types: set[str | None] = set()
         self._actor = Actor(client, view, self._pools, emit)
         self.reports: dict[str, PoolReport] = {}
         """By UID."""
@@ -83,6 +86,7 @@ class PoolController:
         for acts in self._behind:
             self._engines.pop(acts, None)
         deltas, self._behind = self._view.apply(), set(self._engines)
+        self._retry_for_new_types(wanted)
         await self._read()
         await self._actor.clean_up(now)
         figures: dict[str, Figures] = {}
@@ -136,12 +140,27 @@ class PoolController:
         self._pools.clear()
         self._pools.update((pool.name, pool) for pool in pools)
 
+    def _sized_nodes(self) -> list[Node]:
+        """Return the nodes that have reported their resources."""
+        return [node for node in self._view.nodes.values() if node.status.allocatable]
+
+    def _retry_for_new_types(self, wanted: Sequence[PoolObject]) -> None:
+        """Check the refused pools again when a new instance type appears, since its nodes may give a capacity."""
+        types = {node.metadata.labels.get(INSTANCE_TYPE_LABEL) for node in self._sized_nodes()}
+        if not types <= self._instance_types:
+            for found in wanted:
+                if self._pools[found.name].refusal is not None:
+                    self._define(self._pools[found.name], found)
+        self._instance_types = types
+
     def _define(self, pool: RunningPool, found: PoolObject) -> None:
         self._drop_drains(pool)
         pool.generation, pool.has_rights = found.generation, False
         pool.definition = pool.provider = pool.inventory = pool.refusal = None
         try:
-            pool.definition = definition = define(found.name, found.uid, found.spec, self._settings)
+            pool.definition = definition = define(
+                found.name, found.uid, found.spec, self._settings, self._sized_nodes()
+            )
         except PoolError as error:
             pool.refusal = error.with_traceback(None)
             return

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Mapping
+from collections.abc import Iterable, Mapping
 from dataclasses import dataclass, replace
 from typing import Any, Final
 
@@ -10,6 +10,7 @@ import msgspec
 from pydantic import ValidationError
 
 from stowplan_autoscaling.inputs.errors import FieldError, shown
+from stowplan_autoscaling.loading.manifests import Manifest
 from stowplan_autoscaling.loading.pools.from_spec import pools_of
 from stowplan_autoscaling.loading.pools.instance_types import Catalog, InstanceTypes
 from stowplan_autoscaling.loading.pools.own import KWOK_KEY as KWOK_KEY  # noqa: PLC0414 - also imported from here
@@ -106,10 +107,12 @@ class Definition:
         return may_leave(self.spec.disruption, reason, nodes, now)
 
 
-def define(name: str, uid: str, spec: Mapping[str, Any], settings: PoolSettings) -> Definition:
+def define(
+    name: str, uid: str, spec: Mapping[str, Any], settings: PoolSettings, nodes: Iterable[Node] = ()
+) -> Definition:
     """Raises PoolError if the spec is invalid or asks for more than the settings allow."""
     try:
-        parsed, pool = checked(name, spec)
+        parsed, pool = checked(name, spec, nodes)
     except FieldError as error:
         raise PoolError(INVALID, f"{error.field}: {error.message}") from None
     _check_allowed(parsed, settings)
@@ -124,7 +127,7 @@ def define(name: str, uid: str, spec: Mapping[str, Any], settings: PoolSettings)
     )
 
 
-def checked(name: str, spec: Mapping[str, Any]) -> tuple[NodePoolSpec, Pool]:
+def checked(name: str, spec: Mapping[str, Any], nodes: Iterable[Node] = ()) -> tuple[NodePoolSpec, Pool]:
     """The spec, and the pool with its instance types and prices. Raises FieldError."""
     try:
         resource = NodePool.model_validate(
@@ -135,18 +138,45 @@ def checked(name: str, spec: Mapping[str, Any]) -> tuple[NodePoolSpec, Pool]:
         raise field_error(error, NodePool) from None
     parsed = resource.spec
     _check_mode(parsed)
+    samples = _sample_nodes(parsed, nodes)
     # Without a simulated autoscaler: min (Cluster Autoscaler) and limits (Karpenter) are both supported here.
     alone = SimulationSpec.model_validate({"duration": "1h", "cluster": {}, "supply": {"none": {}}}).model_copy(
         update={"provider": parsed.provider, "node_pools": (simulated,), "instance_types": parsed.machines}
     )
     try:
-        (pool,) = pools_of(alone, InstanceTypes(alone, Catalog(), NO_PRICES, ()))
+        (pool,) = pools_of(alone, InstanceTypes(alone, Catalog(), NO_PRICES, samples))
     except FieldError as error:
         raise FieldError(_own_field(error.field), error.message) from None
     for kind in pool.types:
         if not kind.offers:
             raise FieldError("spec.machines", f"{shown(kind.name)}: has no price for spec.capacityTypes")
     return parsed, pool
+
+
+def _sample_nodes(spec: NodePoolSpec, nodes: Iterable[Node]) -> list[Manifest]:
+    """Return a node of each type whose CPU or memory the pool omits, if possible one that it selects.
+
+    Raises FieldError for a pool that changes nodes: it was Invalid before, and an upgrade must not start it.
+    """
+    ordered = sorted(nodes, key=lambda node: (spec.node_selector.items() <= node.metadata.labels.items(), node.key))
+    by_type = {node.metadata.labels.get(INSTANCE_TYPE_LABEL): node for node in ordered}
+    samples = []
+    for index, machine in enumerate(spec.machines):
+        missing = [resource for resource in ("cpu", "memory") if resource not in machine.capacity]
+        if not missing:
+            continue
+        field, node = f"spec.machines[{index}].capacity.{missing[0]}", by_type.get(machine.name)
+        if node is None:
+            raise FieldError(field, f"must be set: no node has the label {INSTANCE_TYPE_LABEL}={machine.name}")
+        if spec.mode != RECOMMEND:
+            capacity = {**node.status.allocatable, **node.status.capacity}
+            line = f"capacity: {{cpu: {capacity.get('cpu')}, memory: {capacity.get('memory')}}}"
+            raise FieldError(field, f"must be set in mode {spec.mode}. Node {node.key} has `{line}`")
+        value = msgspec.to_builtins(node)
+        samples.append(
+            Manifest(kind="Node", api_version="v1", namespace="", name=node.key, value=value, place="", dumped=True)
+        )
+    return samples
 
 
 def _own_field(field: str) -> str:
@@ -175,7 +205,7 @@ def _check_mode(spec: NodePoolSpec) -> None:
 
 def _check_allowed(spec: NodePoolSpec, settings: PoolSettings) -> None:
     if spec.mode == KWOK and not settings.kwok:
-        raise PoolError(MODE_NOT_ALLOWED, "mode Kwok needs the operator flag --allow-kwok-pools")
+        raise PoolError(MODE_NOT_ALLOWED, "mode Kwok needs the chart's pools.kwok.enabled (--allow-kwok-pools)")
     target = spec.target
     if spec.mode == SCALE and target and not settings.allowed_resources(target.group, target.namespace, target.name):
         raise not_allowed(spec)
@@ -183,7 +213,8 @@ def _check_allowed(spec: NodePoolSpec, settings: PoolSettings) -> None:
 
 def not_allowed(spec: NodePoolSpec) -> PoolError:
     """The error for a target that the admin has not allowed."""
-    return PoolError(TARGET_NOT_ALLOWED, f"{spec.target} is not listed in the operator flag --allow-scale-target")
+    message = f"{spec.target} is not listed in the chart's pools.scaleTargets (--allow-scale-target)"
+    return PoolError(TARGET_NOT_ALLOWED, message)
 
 
 def _is_kwok_taint(taint: Taint) -> bool:

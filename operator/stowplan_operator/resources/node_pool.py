@@ -32,6 +32,13 @@ def _as_simulated(name: str) -> Any:
     return copy(SimulatedPool.model_fields[name])
 
 
+def _only_simulated(name: str) -> Any:
+    """Return a field of a Simulation's pool that the operator does not act on."""
+    field = _as_simulated(name)
+    field.description += " It only affects simulations."
+    return field
+
+
 class ScaleTarget(Part):
     """An object with a scale subresource whose replicas are nodes."""
 
@@ -69,7 +76,9 @@ class NodePoolSpec(Part):
     )
     autoscaling: Autoscaling = option({}, "Timing and thresholds.")
     machines: Annotated[tuple[InstanceType, ...], FromList] = needed(
-        "Instance types for the pool's nodes. The Cluster Autoscaler takes one per pool.",
+        "Instance types for the pool's nodes. The Cluster Autoscaler takes one per pool. In mode Recommend, a type "
+        "without cpu or memory gets its capacity from existing nodes. The other modes require both. The operator "
+        "reads no catalog or price book for a pool, so a type without a price gets an estimate.",
         min_length=1,
         max_length=256,
     )
@@ -77,15 +86,17 @@ class NodePoolSpec(Part):
     zones: Names = _as_simulated("zones")
     min: int = _as_simulated("min")
     max: int | None = _as_simulated("max")
-    initial: int | None = _as_simulated("initial")
+    initial: int | None = _only_simulated("initial")
     labels: Labels = _as_simulated("labels")
     taints: Annotated[tuple[Taint, ...], FromList] = _as_simulated("taints")
     startup_taints: Annotated[tuple[Taint, ...], FromList] = _as_simulated("startup_taints")
-    weight: int = _as_simulated("weight")
+    weight: int = _only_simulated("weight")
     limits: Amounts = _as_simulated("limits")
     disruption: Disruption = _as_simulated("disruption")
     priority: int = _as_simulated("priority")
-    provider: ProviderSpec = option({}, "The cloud provider: how long instances take to launch and terminate.")
+    provider: ProviderSpec = option(
+        {}, "How long instances take to launch and terminate. These times only affect simulations."
+    )
 
 
 class Recommendation(Part):
