@@ -98,6 +98,8 @@ def _description(varied: Sequence[Assignment]) -> str:
 def _parse(argument: str) -> list[Assignment]:
     if len(argument) > _LONGEST:
         raise InputError(str(Term.SET), "", "", f"at most {_LONGEST:,} characters are allowed: use {Term.PATCH}")
+    if argument.partition("=")[0].strip() == "load":
+        argument = f"*/*/*:{argument.strip()}"
     found = _ARGUMENT.fullmatch(argument.strip())
     if found is None:
         raise InputError(str(Term.SET), "", "", f"{shown(argument)}: {_FORM}")
