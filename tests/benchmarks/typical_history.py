@@ -28,7 +28,7 @@ def history_of(cluster: TypicalCluster) -> History:
     step = 15 * math.ceil(max(60, (end - start) / 2880) / 15)
     coarse_step = step * math.ceil(300 / step)
     times, coarse = multiples(step, start, end), multiples(coarse_step, start, end)
-    fine_at, coarse_at = (((each - MIDNIGHT) // 60).astype(int) for each in (times, coarse))
+    fine_at, coarse_at = (repeating(((each - MIDNIGHT) // 60).astype(int)) for each in (times, coarse))
     signals: dict[Signal, list[Series]] = defaultdict(list)
 
     def once(signal: Signal, value: float, **labels: str) -> None:
@@ -112,12 +112,12 @@ def _series(cluster: TypicalCluster, times: np.ndarray) -> Iterator[tuple[str, d
 def needed_nodes(cluster, times):
     """Return how many nodes the pods fill at each time, if they are packed first-fit every ten minutes."""
     services = [workload for workload in cluster.workloads if workload.kind != "DaemonSet"]
-    minutes = _repeating((cluster.start - MIDNIGHT) // 60 + (times - cluster.start).clip(min=0) // 600 * 10)
+    minutes = repeating((cluster.start - MIDNIGHT) // 60 + (times - cluster.start).clip(min=0) // 600 * 10)
     counts = {minute: len(packed(services, minute, cluster.catalog)[0]) for minute in np.unique(minutes)}
     return np.array([counts[minute] for minute in minutes])
 
 
-def _repeating(minutes):
+def repeating(minutes):
     """Return the minutes of the generated load. After its end, its week repeats."""
     return np.where(minutes < len(MINUTES), minutes, minutes % (7 * 1440))
 
@@ -139,7 +139,7 @@ def _of_nodes(cluster, counts, times):
 def _of_workload(
     cluster: TypicalCluster, each: Workload, nodes: np.ndarray, times: np.ndarray
 ) -> Iterator[tuple[str, dict[str, str], np.ndarray | float]]:
-    minutes = _repeating(((times - MIDNIGHT) // 60).clip(min=0))
+    minutes = repeating(((times - MIDNIGHT) // 60).clip(min=0))
     owner, own = {"owner_kind": each.kind, "owner_name": each.name}, {"namespace": each.namespace}
     if each.kind == "DaemonSet":
         replicas, cores = nodes, each.cores[minutes]
