@@ -4,10 +4,10 @@ from __future__ import annotations
 
 import re
 import sys
-from collections.abc import Iterator, Sequence
-from dataclasses import dataclass
+from collections.abc import Collection, Iterator, Sequence
+from dataclasses import dataclass, replace
 from pathlib import Path
-from typing import TYPE_CHECKING
+from typing import TYPE_CHECKING, Any
 
 import click
 
@@ -33,6 +33,33 @@ class Named:
     name: str
     config: KubeSchedulerConfiguration
     extenders: Mapping[str, ExtenderFunction] | None = None
+    of_resources: Mapping[str, Any] | None = None
+    """The document of `config`, if the file has SchedulerProfiles. These run beside kube-scheduler."""
+
+    def for_pods(self, scheduler_names: Collection[str], third_party: Mapping[str, PluginFactory]) -> Named:
+        """Return the configuration for pods that name these schedulers. Raises BadInput.
+
+        As in `plan`, a single SchedulerProfile that no pod names is tried in place of the default scheduler.
+        """
+        if self.of_resources is None:
+            return self
+        from stowplan_autoscaling.loading.schedulers.running_profiles import sharing_a_queue
+        from stowplan_scheduler.config import ConfigurationError, load_configuration
+        from stowplan_scheduler.defaulting import DEFAULT_SCHEDULER_NAME
+        from stowplan_scheduler.profiles import plugin_traits
+
+        profiles = list(self.of_resources["profiles"])
+        names = {profile["schedulerName"] for profile in profiles}
+        if DEFAULT_SCHEDULER_NAME in names or DEFAULT_SCHEDULER_NAME not in scheduler_names:
+            return self
+        settings = profiles[0] if len(names) == 1 and names.isdisjoint(scheduler_names) else {}
+        profiles.append({**settings, "schedulerName": DEFAULT_SCHEDULER_NAME})
+        document, traits = {**self.of_resources, "profiles": sharing_a_queue(profiles)}, plugin_traits(third_party)
+        try:
+            config = load_configuration(document, extra_plugins=traits, kubernetes=self.config.kubernetes)
+        except ConfigurationError as error:
+            raise BadInput(f"{self.name}: cannot share a queue with the default scheduler: {error}") from None
+        return replace(self, config=config)
 
 
 def third_party_plugins() -> Mapping[str, PluginFactory]:
@@ -65,10 +92,11 @@ def read_configurations(
     errors: list[str] = []
     for name, path in zip(names, paths, strict=True):
         try:
-            config = _read(path, traits)
-            if config.extenders:
-                _check_extenders(path, config, extenders or {})
-            found.append(Named(name, config, extenders))
+            text = read_text(path)
+            named = _of_scheduler_profiles(name, text, path, third_party) or Named(name, _read(text, path, traits))
+            if named.config.extenders:
+                _check_extenders(path, named.config, extenders or {})
+            found.append(replace(named, extenders=extenders))
         except BadInput as error:
             errors.extend(error.lines)
     if errors:
@@ -86,19 +114,48 @@ def _check_extenders(path: str, config: KubeSchedulerConfiguration, functions: M
     check_real_extenders(config.extenders, functions, path)
 
 
-def _read(path: str, traits: Mapping[str, PluginTraits]) -> KubeSchedulerConfiguration:
+def _of_scheduler_profiles(name: str, text: str, path: str, third_party: Mapping[str, PluginFactory]) -> Named | None:
+    """Return the configuration of a file's SchedulerProfiles, or None if it is another kind of file."""
+    if "SchedulerProfile" not in text:
+        return None
+    from stowplan_autoscaling.inputs.errors import InputError
+    from stowplan_operator.resources import ProfileError, compile_group, read_profile
+    from stowplan_operator.resources.profile_files import scheduler_profiles_in
+    from stowplan_operator.resources.profile_warnings import profile_warnings
+    from stowplan_scheduler.config import load_configuration
+    from stowplan_scheduler.profiles import plugin_traits
+
+    try:
+        profiles = [read_profile(value) for value in scheduler_profiles_in(text, path)]
+        if not profiles:
+            return None
+        document = compile_group(profiles, third_party, None)
+    except InputError as error:
+        raise BadInput(str(error)) from None
+    except ProfileError as error:
+        raise BadInput(*(f"{path}: {problem}" for problem in error.problems)) from None
+    for profile in profiles:
+        for warning in profile_warnings(profile.spec, third_party):
+            click.echo(f"stowplan: warning: {path}: {warning}", err=True)
+    config = load_configuration(
+        document, extra_plugins=plugin_traits(third_party), kubernetes=profiles[0].spec.kubernetes
+    )
+    return Named(name, config, of_resources=document)
+
+
+def _read(text: str, path: str, traits: Mapping[str, PluginTraits]) -> KubeSchedulerConfiguration:
     from stowplan_autoscaling.inputs.errors import InputError
     from stowplan_autoscaling.inputs.scheduler_files import configuration_text
     from stowplan_autoscaling.text.one_line import one_line
     from stowplan_scheduler.config import ConfigurationError, load_configuration_text
 
     try:
-        found, notes = configuration_text(read_text(path), path)
+        found, notes = configuration_text(text, path)
         config = load_configuration_text(found, extra_plugins=traits)
     except InputError as error:
         raise BadInput(str(error)) from None
     except ConfigurationError as error:
-        raise BadInput(*(f"{path}: {text}{hint(text, traits)}" for text in error.messages)) from None
+        raise BadInput(*(f"{path}: {line}{hint(line, traits)}" for line in error.messages)) from None
     for note in notes:
         click.echo(f"stowplan: note: {one_line(note)}", err=True)
     return config

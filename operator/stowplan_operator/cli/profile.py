@@ -200,6 +200,8 @@ def lint(ctx: click.Context, files: tuple[str, ...], output: str, resolve_urls: 
     duplicate schedulerName or conflicting worker settings in one group. URLs are checked against the --allow-url
     options, as in the operator. A directory stands for the YAML and JSON files in it.
 
+    A valid setting that cannot do what it seems to gets a warning, which does not change the exit code.
+
     \b
     Examples:
       stowplan profile lint pack.yaml
@@ -215,6 +217,7 @@ def lint(ctx: click.Context, files: tuple[str, ...], output: str, resolve_urls: 
     from stowplan_autoscaling.inputs.errors import InputError
     from stowplan_autoscaling.inputs.formats.sources import find_files
     from stowplan_operator.resources.lint import lint as all_findings
+    from stowplan_operator.resources.lint import lint_warnings
 
     from .configurations import third_party_plugins
 
@@ -227,18 +230,20 @@ def lint(ctx: click.Context, files: tuple[str, ...], output: str, resolve_urls: 
         from .profile_urls import unreachable
 
         findings += unreachable(documents, urls)
+    warnings = [warning for warning in lint_warnings(documents, third_party_plugins()) if warning not in findings]
     with reader_may_leave():
         if output == "table":
             for finding in findings:
                 click.echo(str(finding))
-            if not findings:
+            for warning in warnings:
+                click.echo(f"warning: {warning}")
+            if not findings and not warnings:
                 click.echo(f"{len(documents)} object{'s' * (len(documents) > 1)}: nothing is wrong")
         else:
-            rows = [
-                {"place": finding.place, "field": finding.problem.field, "message": finding.problem.message}
-                for finding in findings
-            ]
-            _print_value({"objects": len(documents), "findings": rows}, output)
+            value: dict[str, object] = {"objects": len(documents), "findings": [found.row() for found in findings]}
+            if warnings:
+                value["warnings"] = [warning.row() for warning in warnings]
+            _print_value(value, output)
     ctx.exit(1 if findings else 0)
 
 

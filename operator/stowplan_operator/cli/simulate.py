@@ -55,8 +55,8 @@ if TYPE_CHECKING:
 @click.option("--candidate", metavar="NAME", help="With -f: run this entry of spec.candidates.")
 @click.option(
     "-c", "--config", "configs", multiple=True, metavar="FILE",
-    help="A KubeSchedulerConfiguration (v1) in YAML or JSON; repeat to compare several. Default: kube-scheduler's "
-    "default profile.",
+    help="A KubeSchedulerConfiguration (v1) or a SchedulerProfile; repeat to compare several. A SchedulerProfile that "
+    "no pod names replaces the default scheduler. Default: kube-scheduler's default profile.",
 )  # fmt: skip
 @click.option(
     "--reschedule-all", is_flag=True,
@@ -173,6 +173,8 @@ def simulate(
     relax_collector()
     with progress(quiet=quiet) as report:
         data = _inflated(_read_cluster(cluster, report), load, seed)
+        scheduler_names = {pod.spec.scheduler_name for pod in data.pods}
+        configurations = [named.for_pods(scheduler_names, third_party) for named in configurations]
         options = PlacementOptions(
             reschedule_all=reschedule_all,
             seed=seed,

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Iterator, Mapping, Sequence
+from contextlib import suppress
 from dataclasses import dataclass
 from typing import Any
 
@@ -13,7 +14,6 @@ from stowplan_scheduler.config.decode import decode_configuration
 from stowplan_scheduler.config.defaults import apply_defaults
 from stowplan_scheduler.config.types import KubeSchedulerConfiguration, Plugins
 from stowplan_scheduler.framework.handle import PluginFactory
-from stowplan_scheduler.framework.scoring import lacking_pre_score
 from stowplan_scheduler.profiles import plugin_traits
 
 from .args_checks import problem_of
@@ -23,6 +23,7 @@ from .examination import examine
 from .plugin_checks import GATED, is_gated
 from .problems import ProfileProblem
 from .profile_files import ProfileDocument
+from .profile_warnings import configuration_warnings, pre_score_problems, profile_warnings
 from .scheduler_profile import SchedulerProfile
 from .third_party import third_party_problems
 from .together import check_together
@@ -37,6 +38,10 @@ class Finding:
 
     def __str__(self) -> str:
         return f"{self.place}: {self.problem}"
+
+    def row(self) -> dict[str, str]:
+        """Return the finding as JSON and YAML print it."""
+        return {"place": self.place, "field": self.problem.field, "message": self.problem.message}
 
 
 def lint(
@@ -75,6 +80,22 @@ def lint(
     return findings
 
 
+def lint_warnings(documents: Sequence[ProfileDocument], third_party: Mapping[str, PluginFactory]) -> list[Finding]:
+    """Return the warnings about those documents that a scheduler would accept."""
+    findings: list[Finding] = []
+    for document in documents:
+        warnings: list[ProfileProblem] = []
+        if not document.is_configuration:
+            examined = examine(document.value, third_party, None)
+            if examined.profile is not None and not examined.problems:
+                warnings = profile_warnings(examined.profile.spec, third_party)
+        elif not document.is_provider_setting:
+            with suppress(ConfigurationError):
+                warnings = configuration_warnings(document.value, third_party)
+        findings.extend(Finding(document.place, warning) for warning in warnings)
+    return findings
+
+
 def _of_configuration(value: Mapping[str, Any], third_party: Mapping[str, PluginFactory]) -> Iterator[ProfileProblem]:
     """What kube-scheduler refuses, in its words and as far as it looks, and what Stowplan does not support."""
     try:
@@ -101,9 +122,7 @@ def _unscorable(
 ) -> Iterator[ProfileProblem]:
     """Both kube-scheduler and the operator accept these profiles, which then fail whenever they compare nodes."""
     for index, profile in enumerate(effective_profiles(config, plugin_traits(third_party))):
-        for name in lacking_pre_score(profile.points):
-            message = f"{shown(name)}: must be enabled here too, or disabled at score: pods fail to schedule otherwise"
-            yield ProfileProblem(f"{field or f'profiles[{index}]'}.plugins.preScore", message)
+        yield from pre_score_problems(profile, field or f"profiles[{index}]")
 
 
 def _undecided(

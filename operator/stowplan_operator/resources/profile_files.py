@@ -37,6 +37,8 @@ class ProfileDocument:
     value: dict[str, Any]
     notes: tuple[str, ...] = ()
     """What was changed on reading."""
+    is_provider_setting: bool = False
+    """Whether `value` was converted from a provider's setting, whose fields are other ones."""
 
     @property
     def is_configuration(self) -> bool:
@@ -54,6 +56,14 @@ def read_documents(text: str, source: str) -> list[ProfileDocument]:
     if not documents:
         raise InputError(source, "", "", f"is empty: {_EXPECTED}")
     return documents
+
+
+def scheduler_profiles_in(text: str, source: str) -> list[dict[str, Any]]:
+    """Return the SchedulerProfiles among any objects, or none if there is a configuration too. Raises InputError."""
+    objects = [found for place, value in plain_documents(text.encode(), source) for found in _objects(value, place)]
+    if any(list(find_configurations(value, place)) for place, value in objects):
+        return []
+    return [value for _, value in objects if _is_profile(value)]
 
 
 def _objects(value: Any, place: str) -> Iterator[tuple[str, Any]]:
@@ -75,10 +85,11 @@ def _is_profile(value: Any) -> bool:
 def _document(value: Any, place: str) -> ProfileDocument:
     if not isinstance(value, dict):
         raise InputError(place, "", "", f"{shown(value)}: {_EXPECTED}")
-    kind = CONFIGURATION_KIND if provider_of(value) else value.get("kind")
+    is_provider_setting = provider_of(value) is not None
+    kind = CONFIGURATION_KIND if is_provider_setting else value.get("kind")
     if not isinstance(kind, str) or kind not in _VERSIONS:
         raise InputError(place, "", "kind", f"{shown(kind)}: {_EXPECTED}" if kind else f"must be set: {_EXPECTED}")
     value, notes = in_v1(value, place) if kind == CONFIGURATION_KIND else (value, [])
     if (version := value.get("apiVersion")) != _VERSIONS[kind]:
         raise InputError(place, "", "apiVersion", f"{shown(version)}: must be {_VERSIONS[kind]}")
-    return ProfileDocument(place, kind, value, tuple(notes))
+    return ProfileDocument(place, kind, value, tuple(notes), is_provider_setting)

@@ -159,8 +159,9 @@ class ScoringStrategy(Part):
     """How NodeResourcesFit ranks nodes (upstream: ScoringStrategy)."""
 
     type: Literal["LeastAllocated", "MostAllocated", "RequestedToCapacityRatio"] = needed(
-        "LeastAllocated prefers empty nodes, which spreads pods. MostAllocated prefers full nodes, which bin-packs "
-        "them. RequestedToCapacityRatio uses the given scoring function."
+        "LeastAllocated prefers empty nodes, which spreads pods. MostAllocated prefers full nodes, but packs "
+        "replicas only if spec.plugins gives NodeResourcesFit a higher weight, such as 10. "
+        "RequestedToCapacityRatio uses the given scoring function."
     )
     resources: Annotated[tuple[ScoredResource, ...], FromList] = parts(
         "Resources to score. Empty: cpu and memory with equal weight.", max_length=MAX_PLUGINS

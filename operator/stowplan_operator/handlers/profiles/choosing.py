@@ -52,6 +52,7 @@ class Compiled:
     payload: Any = None
     strategy: str = ""
     kubernetes_version: str | None = None
+    warnings: str = ""
 
 
 Member = tuple[str, Compiled]
@@ -114,6 +115,8 @@ class Verdict:
     refusal: Refusal | None
     running: Running | None
     hold: Hold | None = None
+    warnings: str = ""
+    """Those of the newest specification, even while a gate holds it back."""
 
 
 def choose(
@@ -159,6 +162,7 @@ class _Chooser:
         self._last: dict[str, _Version] = {}
         self._chosen: dict[str, _Version] = {}
         self._holds: dict[str, Hold] = {}
+        self._warnings: dict[str, str] = {}
         self.refusals: dict[str, Refusal] = {}
 
     def add(self, profile: Observed, past: Accepted | None, hold: Hold | None) -> None:
@@ -166,6 +170,7 @@ class _Chooser:
         problem: ProblemError | None = None
         try:
             newest = self._version(profile.name, profile.uid, profile.generation, profile.spec)
+            self._warnings[profile.uid] = newest.compiled.warnings
         except ProblemError as error:
             problem = error
         refusal = _refusal(problem, refused_urls(profile.spec, self._urls))
@@ -203,15 +208,15 @@ class _Chooser:
 
     def verdict(self, profile: Observed) -> Verdict:
         version, refusal = self._chosen.get(profile.uid), self.refusals.get(profile.uid)
-        hold = self._holds.get(profile.uid)
+        hold, warnings = self._holds.get(profile.uid), self._warnings.get(profile.uid, "")
         if version is None:
-            return Verdict(profile=profile, refusal=refusal, running=None, hold=hold)
+            return Verdict(profile=profile, refusal=refusal, running=None, hold=hold, warnings=warnings)
         mode = version.compiled.mode
         if (refusal or hold) and mapping(profile.spec.get("rollout")).get("mode") == Mode.PAUSED:
             # A pause counts even if the rest of the specification is refused: it is a brake.
             mode = Mode.PAUSED
         running = Running(accepted=version.accepted, compiled=version.compiled, mode=mode)
-        return Verdict(profile=profile, refusal=refusal, running=running, hold=hold)
+        return Verdict(profile=profile, refusal=refusal, running=running, hold=hold, warnings=warnings)
 
     def _version(self, name: str, uid: str, generation: int, spec: Mapping[str, Any]) -> _Version:
         compiled = self._compiler.compile(spec)

@@ -29,6 +29,7 @@ from stowplan_operator.resources import (
 from stowplan_operator.resources.documents import profile_document
 from stowplan_operator.resources.examination import examine
 from stowplan_operator.resources.problems import refuse
+from stowplan_operator.resources.profile_warnings import profile_warnings
 from stowplan_operator.resources.scheduler_profile import FIT
 from stowplan_scheduler.framework.handle import PluginFactory
 
@@ -100,6 +101,7 @@ class ProfileCompiler:
             payload=profile,
             strategy=_strategy(profile),
             kubernetes_version=profile.spec.kubernetes_version,
+            warnings=summary(profile_warnings(profile.spec, self._third_party)),
         )
 
     def _together(self, members: Sequence[Member]) -> dict[str, Any]:

@@ -216,7 +216,10 @@ def _kept(verdict: Verdict, around: Surroundings, before: Mapping[str, Mapping[s
 def _accepted(verdict: Verdict) -> Condition:
     generation = verdict.profile.generation
     if verdict.refusal is None:
-        return condition(ACCEPTED, True, "Accepted", f"generation {generation} is valid", generation)
+        message = f"generation {generation} is valid"
+        if verdict.warnings:
+            message += f". Warning: {verdict.warnings}"
+        return condition(ACCEPTED, True, "Accepted", message, generation)
     return condition(ACCEPTED, False, verdict.refusal.reason, str(verdict.refusal), generation)
 
 

@@ -62,7 +62,7 @@ class SchedulerChange:
         self._profiles = {name: profile for document in self._new for name, profile in document.profiles.items()}
         if scheduler_for and not self._profiles:
             raise InputError("--scheduler-for", "", "", "needs a scheduler profile in -f")
-        self.notes = [note for document in self._new for note in document.notes]
+        self.notes = [note for document in self._new for note in (*document.notes, *document.warnings)]
         self._serves_application = not scheduler_for and self._comes_with_application()
         if self._serves_application and not self._old:
             self.notes += [

@@ -37,6 +37,8 @@ class SchedulerDocument:
     """The release by which the workers of a SchedulerProfile decide."""
     is_active: bool = True
     notes: tuple[str, ...] = ()
+    warnings: tuple[str, ...] = ()
+    """The settings that cannot do what they seem to."""
 
 
 def is_profile(value: Object) -> bool:
@@ -59,6 +61,7 @@ def documents_in(value: Object, source: str, third_party: Mapping[str, PluginFac
 
 def _of_profile(value: Object, source: str, third_party: Mapping[str, PluginFactory]) -> SchedulerDocument:
     from stowplan_operator.resources import ProfileError, compile_for_simulation, read_profile
+    from stowplan_operator.resources.profile_warnings import profile_warnings
 
     try:
         profile = read_profile(value)
@@ -71,10 +74,12 @@ def _of_profile(value: Object, source: str, third_party: Mapping[str, PluginFact
         profiles={profile.spec.scheduler_name: compiled},
         profile_name=profile.name,
         is_active=profile.spec.rollout.mode == "Active",
+        warnings=tuple(f"{source}: {warning}" for warning in profile_warnings(profile.spec, third_party)),
     )
 
 
 def _of_configuration(value: Object, source: str, third_party: Mapping[str, PluginFactory]) -> SchedulerDocument:
+    from stowplan_operator.resources.profile_warnings import configuration_warnings
     from stowplan_scheduler.profiles import plugin_traits
 
     provider = provider_of(value)
@@ -87,6 +92,7 @@ def _of_configuration(value: Object, source: str, third_party: Mapping[str, Plug
         load_configuration(configuration, extra_plugins=plugin_traits(third_party))
     except ConfigurationError as error:
         raise InputError(source, CONFIGURATION_KIND, "", error.messages[0]) from None
+    warnings = configuration_warnings(configuration, third_party) if provider is None else []
     return SchedulerDocument(
         source=source,
         profiles=profiles_by_name(configuration),
@@ -94,4 +100,5 @@ def _of_configuration(value: Object, source: str, third_party: Mapping[str, Plug
         provider=provider,
         hpa_sync_period=setting.hpa_sync_period,
         notes=tuple(f"{source}: {note}" for note in notes),
+        warnings=tuple(f"{source}: {warning}" for warning in warnings),
     )
