@@ -28,12 +28,12 @@ def test_a_headline_has_at_most_two_sentences_on_two_lines():
         (GivenChange(sets=["deploy/shop/web:cpu=100m"]), "--set deploy/shop/web:cpu=100m "),
         (GivenChange(sets=["hpa/staging/web:max=8"]), "--set hpa/staging/web:max=8 "),
         (GivenChange(sets=["nodegroup/web:max=3"]), "--set nodegroup/web:max=3 "),
-        (GivenChange(sets=["hpa/*:max=8"]), None),
-        (GivenChange(sets=["hpa/web:spec.maxReplicas=8"]), None),
+        (GivenChange(sets=["hpa/*:max=8"]), "--set 'hpa/*:max=8' "),
+        (GivenChange(sets=["hpa/web:spec.maxReplicas=8"]), "--set hpa/web:spec.maxReplicas=8 "),
         (None, None),
     ],
 )
-def test_a_command_repeats_the_change_and_sets_no_field_twice(change, repeated):
+def test_a_command_repeats_the_change_and_sets_no_key_twice(change, repeated):
     found = Finding(edits=(FixEdit(object="HorizontalPodAutoscaler shop/web", key="max", value="28"),))
     command = "" if repeated is None else f"stowplan plan --example {repeated}--set hpa/shop/web:max=28"
     assert command_with_change(found, ["--example"], change) == command
@@ -46,5 +46,8 @@ def test_a_traffic_policy_is_shown_only_if_kubernetes_allows_it(value, shown):
 
 
 def test_a_fixed_group_gets_no_command_with_two_sizes():
-    found = Finding(edits=(FixEdit(object="NodePool main", key="min", value="4"),))
-    assert command_with_change(found, [], GivenChange(sets=["nodegroup/main:max=2"])) == ""
+    found = Finding(edits=(FixEdit(object="NodePool main", key="size", value="4"),))
+    assert (
+        command_with_change(found, [], GivenChange(sets=["nodegroup/main:max=2"]))
+        == "stowplan plan --set nodepool/main:size=4"
+    )

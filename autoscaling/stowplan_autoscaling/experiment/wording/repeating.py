@@ -8,16 +8,11 @@ from dataclasses import dataclass, field
 from typing import Final, NamedTuple
 
 from stowplan_autoscaling.inputs.keys import Key
-from stowplan_autoscaling.results.report import Finding
+from stowplan_autoscaling.results.report import Finding, FixEdit
 
 from .finding_cards import edit_command
 
 _POOLS: Final = ("nodepool", "nodegroup")
-_SEPARATE_KEYS: Final = frozenset({
-    "load", "replicas", "cpu", "cpuLimit", "memory", "memoryLimit", "target", "min", "max", "instanceTypes",
-    "capacityType", "consolidationPolicy", "consolidateAfter",
-})  # fmt: skip
-"""No two of these keys of --set write the same field."""
 
 
 class GivenChange(NamedTuple):
@@ -63,20 +58,27 @@ def command_with_change(found: Finding, options: Sequence[str], change: GivenCha
     """Return the command, or "" if the change cannot be repeated. An edit takes the place of a --set of its key."""
     if change is None:
         return ""
-    words = [*options, *change.file_options]
-    for argument in change.sets:
-        target, _, setting = argument.partition(":")
-        key = setting.partition("=")[0]
-        edited = {edit.key for edit in found.edits if _may_name(target, Key.parse(edit.object))}
-        if key in edited:
-            continue
-        # In a group that no autoscaler scales, min and max are both its size.
-        is_size = target.lower().startswith(_POOLS) and {"min", "max"} <= {key, *edited}
-        if "*" in target or is_size or (edited and not _SEPARATE_KEYS.issuperset({key, *edited})):
-            # Two keys may name the same field, and `plan` refuses a field that is set twice.
-            return ""
-        words += ["--set", argument]
-    return edit_command(found, words)
+    return edit_command(found, [*options, *change.file_options, *set_options_beside(found.edits, change.sets)])
+
+
+def set_options_beside(edits: Sequence[FixEdit], sets: Sequence[str]) -> list[str]:
+    """Return the --set options for those values that the edits do not replace."""
+    words = []
+    for argument in sets:
+        target, key = target_and_key(argument)
+        edited = {edit.key for edit in edits if _may_name(target, Key.parse(edit.object))}
+        if "size" in edited:
+            # In a group that no autoscaler scales, min and max are both its size.
+            edited |= {"min", "max"}
+        if key not in edited:
+            words += ["--set", argument]
+    return words
+
+
+def target_and_key(argument: str) -> tuple[str, str]:
+    """Return "hpa/web" and "max" for the --set hpa/web:max=8."""
+    target, _, key = argument.partition("=")[0].rpartition(":")
+    return target, key
 
 
 def _may_name(target: str, key: Key) -> bool:

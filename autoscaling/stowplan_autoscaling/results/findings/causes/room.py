@@ -100,7 +100,7 @@ def _larger_group(nodes: int, problem: Problem) -> Remedy:
         return Remedy()
     size = group["spec"]["min"]
     return Remedy(
-        settings=[Setting(name, "min", str(size + nodes))], text=f"grow {name} from {size} to {size + nodes} nodes"
+        settings=[Setting(name, "size", str(size + nodes))], text=f"grow {name} from {size} to {size + nodes} nodes"
     )
 
 

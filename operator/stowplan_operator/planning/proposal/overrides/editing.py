@@ -60,8 +60,8 @@ class EditedObject:
     sources: list[str] = field(default_factory=list)
     options: list[str] = field(default_factory=list)
     """The sources as a command line gives them, so that a patch is the same whoever wrote it."""
-    assigned: set[str] = field(default_factory=set)
-    """The fields that a --set has changed."""
+    assigned: dict[str, Assignment] = field(default_factory=dict)
+    """The --set that has last changed each field."""
 
     def with_checksums(self) -> tuple[Object, Object]:
         """Return the old and the new manifest, with the checksums that show an edit of a withheld field."""
@@ -208,7 +208,8 @@ class Editor:
 
     def _assign_to(self, live: Object, assignment: Assignment) -> set[str]:
         """Make an assignment to one object, and return the paths of the changed fields."""
-        if resizes_fixed_group(live, assignment.key, assignment.value):
+        is_resize = resizes_fixed_group(live, assignment.key, assignment.value)
+        if is_resize:
             if not isinstance(assignment.target, Reference):
                 raise AbsentError("", "no autoscaler scales this group: name it alone to change its size")
             warning = (
@@ -242,13 +243,24 @@ class Editor:
                 # The snapshot says only that this mapping is set, so the undo could not restore it.
                 # Within a list, the withheld field may be that of another item.
                 raise _not_stored(leaf.shown)
-            if leaf.new is not None and leaf.shown in edit.assigned:
+            earlier = edit.assigned.get(leaf.shown)
+            if leaf.new is not None and earlier and (is_resize or not _may_override(assignment, earlier)):
                 raise FieldError("", "is set twice: for alternatives, separate the values with commas")
             if row and leaf.new not in (None, {}, []) and not is_stored(leaf.new, leaf, row.kept):
                 raise _not_stored(leaf.shown)
-        edit.assigned.update(leaf.shown for leaf in leaves)
+        self._warn_of_overrides(edit, assignment, [leaf.shown for leaf in leaves])
+        edit.assigned.update({leaf.shown: assignment for leaf in leaves})
         edit.new = new
         return {leaf.path for leaf in leaves}
+
+    def _warn_of_overrides(self, edit: EditedObject, assignment: Assignment, fields: Sequence[str]) -> None:
+        """Warn once if an assignment changes fields that a patch or another assignment has changed."""
+        writers = {leaf.shown: str(Term.PATCH) for leaf in changed_leaves(edit.old, edit.patched)}
+        writers |= {name: earlier.source for name, earlier in edit.assigned.items()}
+        if name := next((name for name in fields if name in writers), None):
+            warning = f"{assignment.source} overrides the value of {writers[name]} for {name}"
+            if warning not in self._warnings:
+                self._warnings.append(warning)
 
     def _warn_of_converted(self, assignment: Assignment, kind: str) -> None:
         """Name the workloads of a converted kind that a pattern of Deployments passes over."""
@@ -271,6 +283,13 @@ class Editor:
             self._warnings.append(f"{scalers[0]} overrides the replicas of its workload: set its min or max instead")
         elif scalers:
             self._warnings.append(f"{some_of(scalers)} override the replicas: set their min or max instead")
+
+
+def _may_override(later: Assignment, earlier: Assignment) -> bool:
+    """Return whether an assignment is an exception to a pattern, or sets the field under another key, as a fix may."""
+    if not isinstance(later.target, Reference) or factor_of(later.value) is not None:
+        return False
+    return isinstance(earlier.target, Selection) or later.key != earlier.key
 
 
 def _unread_object(target: Reference | Selection) -> Object | None:
