@@ -2,10 +2,8 @@
 
 from __future__ import annotations
 
-import shlex
 from collections.abc import Mapping, Sequence
-from pathlib import Path
-from typing import Final, NamedTuple
+from typing import Final
 
 from msgspec.structs import replace
 
@@ -20,6 +18,7 @@ from stowplan_autoscaling.text.durations import seconds
 
 from .cards import harm_cards, small_findings
 from .headline import headline
+from .next_step import Asked, next_step
 from .result import DrillReport, DrillResult
 from .wording import short_target
 
@@ -30,19 +29,9 @@ _TONES: Final[Mapping[str, Tone]] = {
     "failed": "bad",
 }
 _OF_TARGETS: Final = ("node", "zone")
+_OTHER_CLUSTER: Final = "This example is another cluster than that of `stowplan plan --example`."
 _CARDS: Final = 2
 _LINES: Final = 40
-
-
-class Asked(NamedTuple):
-    """The `kinds` and `options` of the drills that the user ran, and the options that `plan` would take too."""
-
-    kinds: Sequence[str]
-    options: Sequence[str]
-    plan_options: Sequence[str]
-    results: str
-    can_plan: bool = True
-    """`plan` does not know the cluster of the drills' own example."""
 
 
 def answer_of(report: DrillReport, asked: Asked | None = None) -> Answer:
@@ -53,6 +42,7 @@ def answer_of(report: DrillReport, asked: Asked | None = None) -> Answer:
     cards, further = harm_cards(report)
     blocks: list[Block] = [
         Paragraph(headline(report), "headline", badge=Cell(worst, _TONES.get(worst, ""))),
+        Paragraph(_OTHER_CLUSTER if asked and asked.is_own_example else "", "note"),
         *_tables(report),
         FindingList(cards, most=_CARDS),
         FindingList(list(gaps.values()), title="Not evaluated", most=_CARDS),
@@ -62,34 +52,9 @@ def answer_of(report: DrillReport, asked: Asked | None = None) -> Answer:
         FindingList(further, title="Other fixes and limits", is_folded=True),
         Listing("Assumptions", _assumptions(report), is_folded=True),
         Listing("Warnings", report.warnings, is_folded=True),
-        _next_step(report, asked) if asked else Paragraph(""),
+        next_step(report, asked) if asked else Paragraph(""),
     ]
     return Answer("drills" if report.name == WRITTEN_NAME else f"drills of {report.name}", blocks, lines=_LINES)
-
-
-def _next_step(report: DrillReport, asked: Asked) -> Paragraph:
-    folders = [str(Path(asked.results, written.folder)) for written in report.patches]
-    text, words = "", []
-    if not report.baseline:
-        if folders:
-            text = f"Next: simulate the drills again with the patches in {folders[0]}. If they pass, apply the patches."
-            words = ["stowplan", "drill", *asked.kinds, *asked.plan_options, *asked.options, "--patch", folders[0]]
-        elif set(report.statuses()) - {"not applicable"} == {"passed"} and not report.is_interrupted:
-            text = "Next: nothing needs a fix."
-            if any(drill.waiting_pods for drill in report.drills):
-                text = "Next: check that your cloud quota has room for a new node. The drills assume that."
-        elif not {"failed", "degraded"}.isdisjoint(report.statuses()):
-            text = "Next: accept the risk, or remove the cause of finding 1 and drill again."
-    elif "harm" in report.statuses():
-        text = "Next: do not apply it."
-        if folders:
-            text = 'Next: do not apply it as it is. Change it as "Fix" says, and drill again.'
-    elif "not evaluated" in report.statuses():
-        text = 'Next: close the gaps under "Not evaluated", and drill again.'
-    elif asked.can_plan:
-        text = "Next: see what the change does under your load, and what it costs."
-        words = ["stowplan", "plan", *asked.plan_options]
-    return Paragraph(text, is_apart=True, command=shlex.join(words))
 
 
 def _assumptions(report: DrillReport) -> list[str]:
@@ -105,7 +70,7 @@ def _patches(report: DrillReport) -> list[Listing]:
     """Return the exact edits with which the fixes were confirmed."""
     listings = []
     for written in report.patches:
-        listings.append(Listing(f"Confirmed edits, in {written.folder}/", written.edits, is_folded=True))
+        listings.append(Listing(f"Confirmed edits, in {written.folder}/", written.edits))
         listings.append(Listing("Do this by hand", list(map(sentence, written.by_hand))))
     return listings
 
@@ -128,7 +93,7 @@ def _table(title: str, report: DrillReport) -> Table:
     if kind in _OF_TARGETS and all(drill.kind == kind and drill.target for drill in drills):
         columns[0] = Column(kind.capitalize(), "name")
         rows = [[Cell(short_target(drill)), _status(drill)] for drill in drills]
-    waiting = "Pods that wait for a new node" if _is_narrow(rows) else "Need a node"
+    waiting = "Pods that wait for a new node" if _is_narrow(rows) else "Pods without a node"
     figures = {
         Column("Downtime", "figure"): [_downtime(drill) for drill in drills],
         Column("Back to normal", "figure"): [_time_to_normal(drill) for drill in drills],
@@ -149,6 +114,10 @@ def _is_narrow(rows: Sequence[Sequence[Cell]]) -> bool:
 def _downtime(drill: DrillResult) -> str:
     if any(harm.is_down for harm in drill.harms):
         return "stays down"
+    if drill.loses_control_plane:
+        return "not known"
+    if any(gap.code == "already-down" for gap in drill.gaps):
+        return "down before"
     if longest := max((harm.down_seconds for harm in drill.harms), default=0.0):
         return seconds(longest)
     return "none" if drill.timeline and drill.kind != "traffic" else ""
@@ -157,8 +126,10 @@ def _downtime(drill: DrillResult) -> str:
 def _time_to_normal(drill: DrillResult) -> str:
     if any(harm.missing for harm in drill.harms):
         return "never"
+    if any(gap.code in {"control-plane-lost", "already-down"} for gap in drill.gaps):
+        return "not known"
     if drill.weakened:
-        return f"{counted(sum(harm.missing for harm in drill.weakened), 'spare pod')} lost"
+        return f"never ({counted(sum(harm.missing for harm in drill.weakened), 'replica')})"
     if any(found.code in {"upgrade-blocked", "upgrade-timed-out"} for found in drill.findings):
         return "never"
     length = drill.recovery_seconds if drill.duration_seconds is None else drill.duration_seconds
@@ -180,8 +151,9 @@ def _status(drill: DrillResult) -> Cell:
     status, before = str(drill.status), drill.before
     if before is not None and before.status != drill.status:
         status += f" (was {before.status})"
-    elif before is not None and before.headroom != drill.headroom:
-        status += f" (was x{before.headroom:g})"
+    elif before is not None and before.headroom and drill.headroom and before.headroom != drill.headroom:
+        bound = "at least" if drill.is_at_least else "up to"
+        status += f", {bound} {drill.headroom:.1f}x (was {before.headroom:.1f}x)"
     elif before is not None and before.is_worse:
         status += " (worse)"
     return Cell(status, _TONES.get(drill.status, ""))

@@ -11,28 +11,34 @@ from typing import Any, Final, NamedTuple
 import msgspec
 
 from stowplan_autoscaling.experiment.confidence.coverage import report_of
-from stowplan_autoscaling.experiment.edit_effect import RunState, effect_on
 from stowplan_autoscaling.experiment.judging.fault_rules import status_of
-from stowplan_autoscaling.inputs.errors import InputError
 from stowplan_autoscaling.kernel import SECOND
 from stowplan_autoscaling.loading.load import LoadedSimulation
 from stowplan_autoscaling.results.findings.causes.traits import Trait
 from stowplan_autoscaling.results.findings.edits import respecting
-from stowplan_autoscaling.results.findings.wording import has_trait, shortage_has
+from stowplan_autoscaling.results.findings.wording import shortage_has
 from stowplan_autoscaling.results.notes import Note
 from stowplan_autoscaling.results.report import NodeShare, Recovery
-from stowplan_autoscaling.spec.errors import some_of
 from stowplan_autoscaling.spec.gaps import new_gap
 from stowplan_autoscaling.spec.recording import Gap
 from stowplan_autoscaling.spec.values import format_duration
 
 from . import wording
-from .fixes import fixes_of, with_equal_risks
+from .fix_trials import FixTrials
+from .fixes import fixes_of
 from .focus import Focus
-from .gaps import gaps_of, guessed_workloads, unseen_webhooks, without_unknown_nodes
+from .gaps import (
+    already_down,
+    control_plane_nodes,
+    gaps_of,
+    guessed_workloads,
+    lost_control_plane,
+    unseen_webhooks,
+    without_unknown_nodes,
+)
 from .judging import as_drain, judged
 from .peak import SAMPLE_SECONDS
-from .result import DRAIN, DrillResult, Fix, worsened
+from .result import DRAIN, DrillResult, Fix
 from .runs import Outcome, Runs, Trial
 from .settings import Settings
 from .targets import critical_nodes, exposed
@@ -41,7 +47,6 @@ _LEAST_FACTOR: Final = 1.1
 _FIRST_FACTOR: Final = 4.0
 _MOST_FACTOR: Final = 10.0
 _PRECISION: Final = 1.08
-_FIX_ROUNDS: Final = 3
 
 _with = msgspec.structs.replace
 
@@ -113,6 +118,9 @@ class CandidateDrills:
         self._seen.setdefault(kind, []).append(outcome.recovery)
         recovery, unplaced = without_unknown_nodes(kind, self._loaded, self._focus.recovery(outcome.recovery))
         gaps = [*self._gaps, *unplaced, *gaps_of(kind, self._loaded, self._focus.nodes(nodes), recovery)]
+        gaps += already_down(self._focus.nodes(nodes), self._focus.nodes(self._nodes), recovery)
+        if kind not in {"upgrade", "traffic"}:
+            gaps = [*lost_control_plane(self._loaded, nodes, self._nodes), *gaps]
         drill = judged(kind, target, recovery, gaps, guessed_workloads(kind, self._loaded, recovery))
         if is_drain:
             drill = as_drain(drill)
@@ -169,6 +177,11 @@ class CandidateDrills:
         if self._settings.nodes:
             return [node for node in self._nodes if node.node in self._settings.nodes]
         own = critical_nodes(self._focus.nodes(self._nodes), self._loaded) if self._focus.only else []
+        control_plane = control_plane_nodes(self._loaded)
+        # Any one of them shows whether the control plane can spare a node.
+        member = [node for node in self._nodes if node.node in control_plane][:1]
+        if lost_control_plane(self._loaded, member, self._nodes):
+            own = [*own, *member]
         return [*critical_nodes(self._nodes, self._loaded), *own]
 
     # ---- traffic -----------------------------------------------------------------------------
@@ -224,51 +237,5 @@ class CandidateDrills:
     # ---- fixes -------------------------------------------------------------------------------
 
     def confirmed(self, drill: DrillResult, outcome: Outcome) -> tuple[Fix, ...]:
-        """Return the fixes with which the drill passes, or else its own. A fix may uncover the next problem.
-
-        Workloads for which there is only advice may stay down for a while, as long as they fare no worse.
-        """
-        advice = [each for each in drill.fixes if not each.change]
-        accepted = {name for each in advice for name in each.objects}
-        fixes, more = list[Fix](), [each for each in drill.fixes if each.change]
-        why_not = ""
-        for _ in range(_FIX_ROUNDS):
-            if not more or not all(each.change for each in more) or any(each in fixes for each in more):
-                break
-            fixes += more
-            trial = replace(outcome.trial, changes=[each.change for each in fixes], until="Settled")
-            try:
-                [fixed] = self._runs.run(f"{self._name}: {drill.title} with fixes", [trial])
-            except InputError as error:
-                why_not = f"it could not be run: {InputError('', error.object, error.field, error.message)}"
-                break
-            result = judged(drill.judged_as, drill.target, self._focus.recovery(fixed.recovery), ())
-            if drill.kind == DRAIN:
-                result = as_drain(result)
-            if short := set(fixed.recovery.short_before) - set(outcome.recovery.short_before):
-                why_not = f"it leaves {some_of(sorted(short), 2)} short of replicas before any fault"
-                break
-            loaded = self._runs.load(trial)
-            needs = {name: need for name, need in loaded.needs.items() if name in self._focus}
-            found = fixes_of(with_equal_risks(result, needs), loaded)
-            more = [each for each in found if not each.objects or not accepted.issuperset(each.objects)]
-            is_bearable = result.status == "degraded" and not more and not worsened(result, [drill])
-            if (result.status == "passed" or is_bearable) and _ends_findings(drill, result, fixes, accepted):
-                why_not = f"{drill.title} passes with it, but has a gap" if drill.gaps else ""
-                return (*(_with(fix, confirmed=not drill.gaps, why_not=why_not) for fix in fixes), *advice)
-            facts = wording.summary(result, loaded.prices.currency, ", ")
-            why_not = f"with it, {drill.title} ends {result.status}: {facts}"
-        return tuple(
-            _with(fix, why_not=why_not, has_failed=bool(why_not)) if fix.change else fix for fix in drill.fixes
-        )
-
-
-def _ends_findings(drill: DrillResult, fixed: DrillResult, fixes: Sequence[Fix], accepted: Collection[str]) -> bool:
-    """Return whether a drill with fixes lacks the harm that they are for. The `accepted` objects only got advice."""
-    before, after = (
-        RunState([found for found in result.findings if not has_trait(found, Trait.HARMLESS)])
-        for result in (drill, fixed)
-    )
-    repaired = {name for fix in fixes for name in fix.objects}.difference(accepted)
-    addressed = [found for found in before.findings if repaired.intersection(found.objects)]
-    return all(effect_on(found, before, after, repaired).outcome != "left" for found in addressed)
+        """Run a drill again with its fixes, and return each with what that showed."""
+        return FixTrials(self._runs, self._focus, drill, outcome).tried_fixes()

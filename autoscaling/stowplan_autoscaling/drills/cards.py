@@ -127,10 +127,13 @@ def _action(drill: DrillResult, fix: Fix, found: Finding) -> LabelledLine:
         advice += f". That is for {named(fix.objects)}"
     text = sentence(advice)
     if fix.confirmed:
-        others = " and its other fixes" if len(drill.fixes) > 1 else ""
+        others = " and its other fixes" if sum(other.confirmed for other in drill.fixes) > 1 else ""
+        if fix.remaining:
+            result = f'With that{others}, this no longer happens in the drill "{drill.title}", but {fix.remaining}.'
+            return LabelledLine("Fix", f"{text} {result}")
         return LabelledLine("Fix", f'{text} The drill "{drill.title}" passes with that{others}.')
     if fix.has_failed:
         return LabelledLine("", f"This edit was simulated, and did not help: {text} {sentence(fix.why_not)}")
     if fix.change and fix.why_not:
-        return LabelledLine("Try", f"{text} {sentence(fix.why_not)}")
+        return LabelledLine("Try", f"{text} {sentence(fix.why_not, fix.remaining)}")
     return untried_line(advice)

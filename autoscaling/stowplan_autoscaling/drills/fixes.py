@@ -16,12 +16,12 @@ from stowplan_autoscaling.loading.preparing.needs import manager_of
 from stowplan_autoscaling.results.findings.causes.traits import Trait
 from stowplan_autoscaling.results.findings.edits import by_advice, remedies
 from stowplan_autoscaling.results.findings.wording import edit_wording, has_trait, usual_fix
+from stowplan_autoscaling.results.report import Finding, FixEdit
 
 from .result import DrillResult, Fix
 
 if TYPE_CHECKING:
     from stowplan_autoscaling.loading.load import LoadedSimulation
-    from stowplan_autoscaling.results.report import Finding
 
 
 def fixes_of(drill: DrillResult, loaded: LoadedSimulation) -> list[Fix]:
@@ -99,4 +99,5 @@ class _Fixer:
         change: dict[str, Any] = {"patches": patches, "objects": list(remedy.added)}
         if remedy.spec:
             change["spec"] = dict(remedy.spec)
-        return Fix(text=remedy.text, objects=names, change=change)
+        edits = tuple(FixEdit(object=target, key=key, value=value) for target, key, value in remedy.settings)
+        return Fix(text=remedy.text, objects=names, change=change, edits=edits)

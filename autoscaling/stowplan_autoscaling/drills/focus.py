@@ -29,7 +29,12 @@ class Focus:
     def nodes(self, nodes: Sequence[NodeShare]) -> list[NodeShare]:
         """Return the nodes without the pods of other workloads."""
         return [
-            replace(node, pods={name: count for name, count in node.pods.items() if name in self}) for node in nodes
+            replace(
+                node,
+                pods={name: count for name, count in node.pods.items() if name in self},
+                unready=self.among(node.unready),
+            )
+            for node in nodes
         ]
 
     def recovery(self, recovery: Recovery) -> Recovery:
@@ -38,6 +43,7 @@ class Focus:
             recovery,
             harms=tuple(harm for harm in recovery.harms if harm.workload in self),
             need_new_node={name: pods for name, pods in recovery.need_new_node.items() if name in self},
+            down_before=self.among(recovery.down_before),
             forced=self.among(recovery.forced),
             lost_majority=self.among(recovery.lost_majority),
         )

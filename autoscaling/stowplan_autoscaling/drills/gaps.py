@@ -30,6 +30,8 @@ from stowplan_autoscaling.text.terms import Term
 if TYPE_CHECKING:
     from stowplan_autoscaling.loading.load import LoadedSimulation
 
+_ETCD_ROLES: Final = ("etcd",), ("control-plane", "master")
+"""etcd runs on nodes with its own role if there are any, and otherwise on those of the control plane."""
 _MOST_UNLOADED: Final = 0.1
 """If more than this share of the pods has no known load, the traffic drill is not evaluated."""
 
@@ -129,6 +131,43 @@ def unsettled(before: Collection[str], after: Collection[str]) -> Iterator[Gap]:
             f"the change leaves {some_of(names, 1)} short or not rolled out even without a fault",
             workloads=names,
         )
+
+
+def already_down(struck: Sequence[NodeShare], nodes: Sequence[NodeShare], recovery: Recovery) -> list[Gap]:
+    """Return a gap if all workloads on the struck nodes, or on all `nodes`, were down before the fault."""
+    down = set(recovery.down_before)
+    workloads = {name for node in struck for name in (*node.pods, *node.unready)}
+    if not workloads and all(down.issuperset(node.pods) for node in nodes):
+        # Pending pods are on no node.
+        workloads = down
+    if not workloads or not workloads <= down:
+        return []
+    names = sorted(workloads)
+    reason = f"the drill tests nothing, with {some_of(names, 2)} down before the fault"
+    return [new_gap("already-down", reason, workloads=names)]
+
+
+def control_plane_nodes(loaded: LoadedSimulation) -> set[str]:
+    """Return the names of the nodes that are assumed to run etcd. A managed control plane has none."""
+    for roles in _ETCD_ROLES:
+        labels = {f"node-role.kubernetes.io/{role}" for role in roles}
+        if names := {node.name for node in loaded.of("Node") if labels & at(node.value, "metadata", "labels").keys()}:
+            return names
+    return set()
+
+
+def lost_control_plane(loaded: LoadedSimulation, lost: Sequence[NodeShare], working: Sequence[NodeShare]) -> list[Gap]:
+    """Return a gap if a fault leaves no majority of several control-plane nodes. In a run, the API never fails."""
+    members = control_plane_nodes(loaded)
+    before = members.intersection(node.node for node in working)
+    after = before.difference(node.node for node in lost)
+    if len(members) < 2 or after == before or 2 * len(after) > len(members):
+        return []
+    reason = (
+        f"{len(members) - len(after)} of {len(members)} control-plane nodes would be down, "
+        "and no pod is replaced while etcd has no quorum"
+    )
+    return [new_gap("control-plane-lost", reason)]
 
 
 def gaps_of(kind: str, loaded: LoadedSimulation, nodes: Sequence[NodeShare], recovery: Recovery) -> list[Gap]:

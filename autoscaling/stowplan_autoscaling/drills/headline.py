@@ -57,6 +57,10 @@ def _verdict(report: DrillReport) -> list[str]:
     )
     # The change is not to blame for what is left after "No harm found".
     still = "still " if report.baseline and not any(drill.is_harm for drill in drills) else ""
+    if not report.baseline and (lost := [drill for drill in drills if drill.loses_control_plane]):
+        fault = _FAULTS[lost[0].kind].format(short_target(lost[0]))
+        failures = f"{subject} fails {_share(failed, drills)}" if failed else "no lost pod would come back"
+        return [f"the control plane would lose its quorum {fault}", failures]
     if failed:
         return [f"{subject} {still}fails {_share(failed, drills)}", _damage(_worst(failed))]
     if degraded:
@@ -73,6 +77,8 @@ def _verdict(report: DrillReport) -> list[str]:
     condition = ", if a new node comes" if any(drill.waiting_pods for drill in drills) else ""
     if all(drill.kind == "node" for drill in drills) and not report.is_interrupted:
         nodes = "each node that was drilled" if any(drill.exposed for drill in drills) else "any one node"
+        if report.named_nodes:
+            nodes = f"node {short_target(drills[0])}" if len(drills) == 1 else "each node that was drilled"
         return [f"{subject} survives the loss of {nodes}{condition}"]
     passed = _share(drills, drills) if len(drills) == 1 else f"all {len(drills)} drills"
     return [f"{subject} passes {passed}{condition}"]

@@ -71,6 +71,9 @@ def _drills_with(code: str, workload: str | None, drills: Sequence[DrillResult])
 
 def _is_affected(gap: GapReport, changes: Changes, rescheduled: set[str]) -> bool:
     """Return whether the gap could hide harm that the change does."""
+    if gap.code in {"already-down", "control-plane-lost"}:
+        # No change makes these worse than they are.
+        return False
     if not gap.workloads:
         return bool(changes.affected or changes.not_simulated)
     # With this gap the pods are simulated, so the drills show what another scheduler does with them.

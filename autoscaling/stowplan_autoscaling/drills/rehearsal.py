@@ -193,10 +193,13 @@ class Rehearsal:
                 fixed: set[str] = set()
                 for found in sorted(of_kind, key=lambda found: _badness(found.result), reverse=True):
                     fixable = {target for fix in found.result.fixes if fix.change for target in fix.objects}
-                    if found.outcome is None or fixable <= fixed:
+                    if found.outcome is None or found.result.status == "passed" or fixable <= fixed:
                         continue
                     fixes = found.drills.confirmed(found.result, found.outcome)
                     self._worst[name, found.result.title] = found._replace(result=_with(found.result, fixes=fixes))
+                    if found.result.loses_control_plane:
+                        # Only a drill that leaves the control plane up can confirm them.
+                        continue
                     if not any(fix.confirmed for fix in fixes):
                         break
                     fixed.update(target for fix in fixes for target in fix.objects)
@@ -253,6 +256,7 @@ class Rehearsal:
             drills=tuple(drills),
             baseline=tuple(baseline),
             only=tuple(self._settings.only),
+            named_nodes=tuple(self._settings.nodes),
             rollouts=rollouts_of(self._loaded.values()),
             warnings=tuple(dict.fromkeys(text for each in self._loaded.values() for text in each.warnings)),
         )

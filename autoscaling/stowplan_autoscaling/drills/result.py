@@ -13,7 +13,7 @@ from stowplan_autoscaling.results.coverage import GapReport
 from stowplan_autoscaling.results.findings.causes.traits import Trait
 from stowplan_autoscaling.results.findings.wording import has_trait
 from stowplan_autoscaling.results.notes import Note
-from stowplan_autoscaling.results.report import Finding, RecoveryPoint, ReportPart, WorkloadHarm
+from stowplan_autoscaling.results.report import Finding, FixEdit, RecoveryPoint, ReportPart, WorkloadHarm
 
 SCHEMA: Final = "stowplan.io/drills/v1"
 DRILLS_FILE: Final = "drills.json"
@@ -23,7 +23,7 @@ DRAIN: Final = "drain"
 
 
 class Fix(ReportPart, frozen=True, kw_only=True):
-    """A Fix is a change that addresses a finding. It is `confirmed` if the drill passed with all its fixes applied.
+    """A Fix is a change that addresses a finding. It is `confirmed` if a run with it left its `objects` unharmed.
 
     `change` holds the `patches`, `objects` and `spec` that were run; it is empty for advice that cannot be run.
     """
@@ -35,7 +35,11 @@ class Fix(ReportPart, frozen=True, kw_only=True):
     why_not: str = ""
     """Why a fix that was tried is not confirmed."""
     has_failed: bool = False
-    """Whether the drill ran with it, and still did not pass."""
+    """Whether the drill ran with it, and it did not help."""
+    remaining: str = ""
+    """The harm to other objects in the run in which it worked. It is "" if that run passed."""
+    edits: tuple[FixEdit, ...] = ()
+    """The part of `change` that --set can make."""
 
 
 class WrittenFixes(ReportPart, HasRealNames, frozen=True, kw_only=True):
@@ -109,6 +113,11 @@ class DrillResult(ReportPart, frozen=True, kw_only=True):
         return self.before.is_worse and self.status != "not evaluated"
 
     @property
+    def loses_control_plane(self) -> bool:
+        """Return whether the fault takes the quorum of etcd, so that the recovery of the run would not happen."""
+        return any(gap.code == "control-plane-lost" for gap in self.gaps)
+
+    @property
     def judged_as(self) -> str:
         """Return the kind whose rules apply. A drain has to end and to bring all replicas back, as an upgrade does."""
         return "upgrade" if self.kind == DRAIN else self.kind
@@ -137,6 +146,8 @@ class DrillReport(ReportPart, frozen=True, kw_only=True):
     warnings: tuple[str, ...] = ()
     only: tuple[str, ...] = ()
     """The namespaces and workloads to which the results are narrowed."""
+    named_nodes: tuple[str, ...] = ()
+    """The nodes to which the node drill is narrowed."""
     is_interrupted: bool = False
     """Whether drills, seeds or the confirmation of fixes are missing."""
     patches: tuple[WrittenFixes, ...] = ()

@@ -6,6 +6,8 @@ from collections.abc import Iterator, Mapping, Sequence
 
 from stowplan_autoscaling.experiment.amounts import counted, money
 from stowplan_autoscaling.inputs.needs import Need
+from stowplan_autoscaling.results.findings.causes.traits import Trait
+from stowplan_autoscaling.results.findings.wording import has_trait
 from stowplan_autoscaling.results.notes import Note, note
 from stowplan_autoscaling.results.report import Recovery
 from stowplan_autoscaling.spec.errors import some_of
@@ -33,6 +35,8 @@ def _gap(drill: DrillResult) -> list[str]:
 
 def summary(drill: DrillResult, currency: str, separator: str = "; ") -> str:
     """Return one line about a drill of nodes."""
+    if drill.loses_control_plane:
+        return drill.gaps[0].reason
     gone = [each.workload for each in drill.harms if each.missing]
     down = sorted(
         (each for each in drill.harms if each.down_seconds and not each.missing), key=lambda each: -each.down_seconds
@@ -72,6 +76,17 @@ def summary(drill: DrillResult, currency: str, separator: str = "; ") -> str:
     if drill.hourly_cost_before and drill.hourly_cost_after and drill.status != "failed":
         parts.append(f"{money(drill.hourly_cost_after, currency)}/h, was {money(drill.hourly_cost_before, currency)}/h")
     return separator.join(parts)
+
+
+def remaining_harm(drill: DrillResult) -> str:
+    """Return a clause on why a drill that ran with fixes still does not pass."""
+    blockers = [name for found in drill.findings if has_trait(found, Trait.STOPS_UPGRADE) for name in found.objects]
+    staying = [harm.workload for harm in drill.harms if harm.is_down]
+    down = [harm.workload for harm in drill.harms if harm.down_seconds and not harm.is_down]
+    short = [harm.workload for harm in drill.harms if not harm.down_seconds and not harm.is_down]
+    effects = {"block a drain": blockers, "stay down": staying, "go down": down, "lose pods or load": short}
+    clauses = [f"{short_names(names)} would still {effect}" for effect, names in effects.items() if names]
+    return ", and ".join(clauses) or "pods would still be evicted by force"
 
 
 def _needing(need: Need) -> str:

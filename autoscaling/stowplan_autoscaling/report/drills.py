@@ -11,6 +11,7 @@ from bokeh.plotting import figure
 
 from stowplan_autoscaling.drills import DrillReport, DrillResult
 from stowplan_autoscaling.drills.answer import answer_of, rows_of
+from stowplan_autoscaling.drills.next_step import Asked
 from stowplan_autoscaling.ecosystem.real_names import RealNames
 from stowplan_autoscaling.results.folder import replace_file
 from stowplan_autoscaling.results.report import RecoveryPoint
@@ -35,19 +36,21 @@ _CURVES: Final = {
 }
 
 
-def write_drill_report(report: DrillReport, path: str) -> None:
+def write_drill_report(report: DrillReport, path: str, asked: Asked) -> None:
     """Write the page. Raises OSError."""
     documents = Documents()
-    sections = drill_sections(report, documents)
+    sections = drill_sections(report, documents, asked._replace(arguments=None))
     cluster = read_cluster_name(Path(path).parent) or report.name
     text = page(f"{cluster}: which faults would it survive?", "Simulated drills", sections, documents)
     replace_file(Path(path), text.encode())
 
 
-def drill_sections(report: DrillReport, documents: Documents) -> list[tuple[str, str, Markup]]:
+def drill_sections(
+    report: DrillReport, documents: Documents, asked: Asked | None = None
+) -> list[tuple[str, str, Markup]]:
     """Return the overview, and a section for each drill that ran."""
     report = RealNames(report.rollouts).view(report)
-    sections = [("drills", "Drills", answer_section("drills", answer_of(report)))]
+    sections = [("drills", "Drills", answer_section("drills", answer_of(report, asked)))]
     for number, (drill, (name, status)) in enumerate(zip(report.drills, rows_of(report), strict=True)):
         if drill.timeline:
             identity, findings = f"drill-{number}", _list("Findings", [each.message for each in drill.findings])

@@ -510,6 +510,8 @@ class NodeShare(ReportPart, frozen=True, kw_only=True):
     cpu: float
     memory: int = 0
     pods: dict[str, int]
+    unready: tuple[str, ...] = ()
+    """The workloads that have a pod here that does not serve."""
 
 
 class Recovery(ReportPart, frozen=True, kw_only=True):
@@ -532,6 +534,8 @@ class Recovery(ReportPart, frozen=True, kw_only=True):
     upgrade_seconds: float | None = None
     """The time until an upgrade had replaced its last node, whether or not all pods came back."""
     short_before: tuple[str, ...] = ()
+    down_before: tuple[str, ...] = ()
+    """Those of `short_before` that had fewer ready pods than they need."""
     misrouted_seconds: float = 0.0
     ended_instances: int = 0
     overdue: tuple[str, ...] = ()

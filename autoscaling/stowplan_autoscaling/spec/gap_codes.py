@@ -330,6 +330,14 @@ GAP_CODES: Final[Mapping[str, GapCode]] = {
         "the snapshot, or it is down and has `matchConditions`",
         remedy="use `stowplan snapshot`, and keep a replica of the webhook up",
     ),
+    "already-down": GapCode(
+        "All workloads that a drill strikes were down before its fault",
+        remedy="repair that first; `stowplan plan` says why it is down",
+    ),
+    "control-plane-lost": GapCode(
+        "A drill leaves half or more of several control-plane nodes down",
+        remedy="run at least three control-plane nodes, with fewer than half of them in any zone or on spot",
+    ),
     "quorum-unknown": GapCode(
         "In a drill, a StatefulSet of three or more replicas without a PodDisruptionBudget loses its majority",
         remedy="annotate it with stowplan.io/min-ready: the number that must be ready",

@@ -167,8 +167,8 @@ def drill(ctx: click.Context, /, **options: Any) -> None:
 
     from .options.repeating import repeated_options
 
-    options["plan_options"] = repeated_options(ctx, {"example", *INPUT_NAMES, *_OF_CHANGE, "only"})
-    options["drill_options"] = repeated_options(ctx, _OF_DRILLS)
+    repeated = {"example", *INPUT_NAMES, *_OF_CHANGE, "only", *_OF_DRILLS} - {"sets"}
+    options["arguments"] = (*options["kinds"], *repeated_options(ctx, repeated))
 
     relax_collector()
     from .drill_run import run_drill

@@ -12,11 +12,14 @@ from typing import Any, Final
 import click
 
 from stowplan_autoscaling.drills import DrillReport, Settings
-from stowplan_autoscaling.drills.answer import Asked, answer_of
+from stowplan_autoscaling.drills.answer import answer_of
+from stowplan_autoscaling.drills.next_step import Asked
 from stowplan_autoscaling.drills.runs import Runs, StoppedError
 from stowplan_autoscaling.experiment import Executor, ExecutorError, WorkerLostError
 from stowplan_autoscaling.experiment.executors.runner import RunFailedError
+from stowplan_autoscaling.experiment.wording.repeating import target_and_key
 from stowplan_autoscaling.inputs.errors import InputError
+from stowplan_autoscaling.loading.changed_fields import LOAD
 from stowplan_autoscaling.loading.load import read_document
 from stowplan_autoscaling.loading.manifests import Files
 from stowplan_autoscaling.loading.owners import at, entries
@@ -52,6 +55,7 @@ def run_drill(options: Mapping[str, Any], of_cluster: Sequence[str]) -> int:
     source, originals = _simulation_file(options, of_cluster), {}
     # A Simulation of the user's takes no --patch, so no command can follow it.
     is_own_simulation = source is not None and not options["example"]
+    is_own_example = options["example"]
     is_alone = options["jobs"] == 1 and options["executor"] is None
     executor = None if is_alone else executor_of(options["executor"], options["jobs"])
     proposal = Proposal(**{each.name: options[each.name] for each in fields(Proposal)})
@@ -61,7 +65,7 @@ def run_drill(options: Mapping[str, Any], of_cluster: Sequence[str]) -> int:
             source, originals = written.source, written.originals
             del written
         elif proposal.sets or proposal.patches:
-            source, originals = _edited_example(lock, source, proposal, options)
+            source, originals, is_own_example = _edited_example(lock, source, proposal, options)
         stop = lock.enter_context(stop_on_signals(grace=_GRACE))
         with planning_errors(results):
             try:
@@ -77,27 +81,33 @@ def run_drill(options: Mapping[str, Any], of_cluster: Sequence[str]) -> int:
                 if stopped.report is None:
                     return stop.exit_code
                 report = stopped.report
+        failures = tripped(report.statuses(), options["fail_on"])
         asked = Asked(
-            options["kinds"], options["drill_options"], options["plan_options"], results, not options["example"]
+            results,
+            arguments=None if is_own_simulation else options["arguments"],
+            sets=proposal.sets,
+            fails_gate=bool(failures),
+            multiplies_load=any(target_and_key(argument)[1] == LOAD for argument in proposal.sets),
+            is_own_example=is_own_example,
         )
-        _print(report, options, None if is_own_simulation else asked)
+        _print(report, options, asked)
         if not options["no_report"] and not report.is_interrupted:
             with planning_errors(results):
-                write_page(report, results)
-    return stop.exit_code if report.is_interrupted else gate_exit_code(tripped(report.statuses(), options["fail_on"]))
+                write_page(report, results, asked)
+    return stop.exit_code if report.is_interrupted else gate_exit_code(failures)
 
 
 def _edited_example(
     lock: ExitStack, source: str, proposal: Proposal, options: Mapping[str, Any]
-) -> tuple[str, dict[str, str]]:
+) -> tuple[str, dict[str, str], bool]:
     """Apply the edits to the drills' example, or else to the recording of `plan --example`. Raises BadInput, Failure.
 
-    Return the path of the Simulation, and the user's option for each generated file.
+    Return the path of the Simulation, the user's option for each generated file, and whether it is the drills' own.
     """
     results, quiet = options["results"], options["quiet"]
     try:
         with planning_errors(results):
-            return edited_example(source, proposal, results)
+            return *edited_example(source, proposal, results), True
     except BadInput as error:
         refusal = error.message
     inputs = inputs_of({**options, "snapshot": str(example_directory() / RECORDING)})
@@ -107,10 +117,10 @@ def _edited_example(
         other = "" if error.message == refusal else f". In the cluster of `plan --example`: {error.message}"
         raise BadInput(refusal + other) from None
     say("the edit is for the cluster of `plan --example`, so the drills run on that", quiet=quiet)
-    return written.source, written.originals
+    return written.source, written.originals, False
 
 
-def _print(report: DrillReport, options: Mapping[str, Any], asked: Asked | None) -> None:
+def _print(report: DrillReport, options: Mapping[str, Any], asked: Asked) -> None:
     results = options["results"]
     paths = {} if report.patches else {"results": str(Path(results))}
     if report.patches:

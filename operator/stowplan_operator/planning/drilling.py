@@ -9,6 +9,7 @@ from typing import Final
 
 from stowplan_autoscaling.drills import DrillReport, Rehearsal
 from stowplan_autoscaling.drills import Settings as DrillSettings
+from stowplan_autoscaling.drills.next_step import Asked
 from stowplan_autoscaling.drills.result import DRILLS_FILE
 from stowplan_autoscaling.drills.runs import Runs
 from stowplan_autoscaling.experiment import Executor
@@ -104,8 +105,8 @@ def drilled(
     return report
 
 
-def write_page(report: DrillReport, results: str) -> None:
+def write_page(report: DrillReport, results: str, asked: Asked | None = None) -> None:
     """Write the HTML report of the drills."""
     from stowplan_autoscaling.report.drills import write_drill_report
 
-    write_drill_report(report, str(Path(results, PAGE)))
+    write_drill_report(report, str(Path(results, PAGE)), asked or Asked(results))

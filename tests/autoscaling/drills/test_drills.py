@@ -284,7 +284,7 @@ def test_a_workload_that_crashes_by_itself_is_no_harm_of_the_fault(rehearse):
     usage = {"memory": "1020Mi", "memoryGrowthPerHour": "300Mi"}
     demand = [{"name": "web", "target": WEB, "series": {"constant": {"value": 0}}, "usage": usage}]
     report = rehearse(cluster, "zone", {"demand": demand}, tries_fixes=False)
-    assert report.drills[0].status == "passed"
+    assert (report.drills[0].status, report.drills[0].harms) == ("not evaluated", ())
     assert "shop/web" in report.notes[0]
 
 

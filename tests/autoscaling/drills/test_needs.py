@@ -219,7 +219,11 @@ def broken(pod, reason="CrashLoopBackOff", phase="Running"):
 
 @pytest.mark.parametrize(
     ("reason", "phase", "status"),
-    [("CrashLoopBackOff", "Running", "failed"), ("ImagePullBackOff", "Pending", "passed"), ("", "Running", "passed")],
+    [
+        ("CrashLoopBackOff", "Running", "failed"),
+        ("ImagePullBackOff", "Pending", "not evaluated"),
+        ("", "Running", "passed"),
+    ],
 )
 def test_broken_pods_block_a_drain_only_if_they_have_started(drills, reason, phase, status):
     cluster = Cluster().deployment("web", 2).budget("web", maxUnavailable=1)

@@ -137,6 +137,7 @@ class RecoveryWatch:
         self._scale_downs = ScaleDowns(world)
         self._shortages = Shortages(assembly)
         self._short_before: list[str] = []
+        self._down_before: list[str] = []
         self._old_nodes: set[str] = set()
         self._held: Counter[Obstacle] = Counter()
         self._timeline: list[RecoveryPoint] = []
@@ -236,6 +237,12 @@ class RecoveryWatch:
             return not followed.serving
         return self._assembly.availability.is_down(self._assembly.book.workloads[name])
 
+    def _was_down(self, name: str) -> bool:
+        """Return whether a workload is below its need without a fault."""
+        if not self._workloads[name].before:
+            return True
+        return self._wanted(name, -1) > 0 and self._assembly.availability.is_down(self._assembly.book.workloads[name])
+
     def _may_lack_quorum(self, name: str) -> bool:
         """Return whether the faults have left a StatefulSet whose need is not known without a majority."""
         availability = self._assembly.availability
@@ -259,6 +266,7 @@ class RecoveryWatch:
             for name, each in workloads.items()
             if each.before < self._wanted(name, len(each.lives)) or any(load.share > _NOISE for load in each.loads)
         )
+        self._down_before = [name for name in self._short_before if self._was_down(name)]
         if not self._world.spec.faults:
             self._progress(seconds, -sum(each.serving for each in workloads.values()))
             is_moving = self._scale_downs.are_pending(seconds) or any(map(self._is_on_its_way, workloads.values()))
@@ -402,6 +410,7 @@ class RecoveryWatch:
             old_nodes=0 if upgrade is None else len(upgrade.old),
             upgrade_seconds=upgrade_seconds,
             short_before=tuple(sorted({*self._short_before, *(() if self._world.spec.faults else self._rolling())})),
+            down_before=tuple(self._down_before),
             ended_instances=self._assembly.player.ended,
             overdue=() if upgrade is None else tuple(sorted(upgrade.overdue)),
             forced=() if upgrade is None else tuple(sorted(upgrade.forced)),
@@ -467,9 +476,13 @@ class RecoveryWatch:
 
     def _placement(self) -> Iterator[NodeShare]:
         pods: dict[str, Counter[str]] = defaultdict(Counter)
+        unready: dict[str, set[str]] = defaultdict(set)
         for name, each in self._workloads.items():
-            for life in filter(self._assembly.availability.is_serving, each.lives):
-                pods[life.node][name] += 1
+            for life in each.lives:
+                if self._assembly.availability.is_serving(life):
+                    pods[life.node][name] += 1
+                else:
+                    unready[life.node].add(name)
         for name, node in sorted(self._assembly.server.all("Node").items()):
             if is_working(node):
                 bought, count = offering_of(node.metadata.labels), self._assembly.book.nodes.get(name)
@@ -480,4 +493,5 @@ class RecoveryWatch:
                     cpu=count.cpu / 1000 if count else 0.0,
                     memory=count.memory if count else 0,
                     pods=dict(pods[name]),
+                    unready=tuple(sorted(unready[name])),
                 )

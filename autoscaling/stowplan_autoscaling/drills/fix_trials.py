@@ -1,0 +1,119 @@
+"""Run a drill again with its fixes, and judge each fix by the objects that it is for."""
+
+from __future__ import annotations
+
+import dataclasses
+from collections.abc import Collection, Sequence
+from typing import Final, NamedTuple
+
+from msgspec.structs import replace
+
+from stowplan_autoscaling.inputs.errors import InputError
+from stowplan_autoscaling.results.findings.causes.traits import Trait
+from stowplan_autoscaling.results.findings.wording import has_trait
+from stowplan_autoscaling.spec.errors import some_of
+
+from . import wording
+from .fixes import fixes_of, with_equal_risks
+from .focus import Focus
+from .judging import as_drain, judged
+from .result import DRAIN, DrillResult, Fix, worsened
+from .runs import Outcome, Runs
+
+_ROUNDS: Final = 3
+
+
+class _Attempt(NamedTuple):
+    """The fixes of the last run, and its result if it has one. `why_not` is "" if all of them worked."""
+
+    fixes: Sequence[Fix]
+    result: DrillResult | None
+    why_not: str = ""
+
+
+@dataclasses.dataclass(frozen=True)
+class FixTrials:
+    """The runs that try the fixes of one drill. `outcome` is its run without them."""
+
+    runs: Runs
+    focus: Focus
+    drill: DrillResult
+    outcome: Outcome
+
+    def tried_fixes(self) -> tuple[Fix, ...]:
+        """Return the drill's fixes, each with what its run showed."""
+        advice = [fix for fix in self.drill.fixes if not fix.change]
+        edits = [fix for fix in self.drill.fixes if fix.change]
+        first = self._attempt(edits)
+        if not first.why_not:
+            return (*self._confirmed(first), *advice)
+        confirmed: list[Fix] = []
+        helpful = [fix for fix in edits if first.result and _harmed(first.result).isdisjoint(fix.objects)]
+        if helpful and helpful != edits:
+            # The edits that failed may have helped the others, so run those again without them.
+            second = self._attempt(helpful)
+            if not second.why_not:
+                confirmed = self._confirmed(second)
+                edits = [fix for fix in edits if fix not in helpful]
+        failed = [replace(fix, why_not=first.why_not, has_failed=True) for fix in edits]
+        return (*confirmed, *failed, *advice)
+
+    def _attempt(self, edits: Sequence[Fix]) -> _Attempt:
+        """Run the drill with these edits, and then with those for the problems that they uncover."""
+        drill, fixes = self.drill, list(edits)
+        unfixed = _harmed(drill) - _objects(edits)
+        for _ in range(_ROUNDS):
+            trial = dataclasses.replace(self.outcome.trial, changes=[fix.change for fix in fixes], until="Settled")
+            try:
+                [run] = self.runs.run(f"{drill.candidate}: {drill.title} with fixes", [trial])
+            except InputError as error:
+                refusal = InputError("", error.object, error.field, error.message)
+                return _Attempt(fixes, None, f"it could not be run: {refusal}")
+            if short := set(run.recovery.short_before) - set(self.outcome.recovery.short_before):
+                names = some_of(sorted(short), 2)
+                return _Attempt(fixes, None, f"it leaves {names} short of replicas before any fault")
+            result = judged(drill.judged_as, drill.target, self.focus.recovery(run.recovery), ())
+            if drill.kind == DRAIN:
+                result = as_drain(result)
+            loaded = self.runs.load(trial)
+            needs = {name: need for name, need in loaded.needs.items() if name in self.focus}
+            proposed = fixes_of(with_equal_risks(result, needs), loaded)
+            more = [fix for fix in proposed if fix.change and not unfixed.issuperset(fix.objects)]
+            if not more and self._has_worked(_objects(fixes), result):
+                return _Attempt(fixes, result)
+            if not more or any(fix in fixes for fix in more):
+                break
+            fixes += more
+        facts = wording.summary(result, loaded.prices.currency, ", ")
+        return _Attempt(fixes, result, f"with it, {drill.title} ends {result.status}: {facts}")
+
+    def _has_worked(self, repaired: Collection[str], result: DrillResult) -> bool:
+        """Return whether the repaired objects are unharmed in a run, and no other fares worse for the fixes."""
+        if result.gaps or not _harmed(result).isdisjoint(repaired):
+            return False
+        if any(not found.objects and has_trait(found, Trait.STOPS_UPGRADE) for found in result.findings):
+            return False
+        worse = set(worsened(result, [self.drill]))
+        if result.status == "degraded" and any(has_trait(found, Trait.STOPS_UPGRADE) for found in self.drill.findings):
+            # The blocked upgrade never reached the other workloads, so their downtime is not the fault of the fix.
+            worse.intersection_update(self.drill.workloads)
+        return not worse
+
+    def _confirmed(self, attempt: _Attempt) -> list[Fix]:
+        result = attempt.result
+        assert result is not None
+        remaining = "" if result.status == "passed" else wording.remaining_harm(result)
+        why_not = ""
+        if self.drill.gaps:
+            effect = "is better" if remaining else "passes"
+            why_not = f"{self.drill.title} {effect} with it, but has a gap"
+        return [replace(fix, confirmed=not why_not, why_not=why_not, remaining=remaining) for fix in attempt.fixes]
+
+
+def _objects(fixes: Sequence[Fix]) -> set[str]:
+    return {name for fix in fixes for name in fix.objects}
+
+
+def _harmed(drill: DrillResult) -> set[str]:
+    """Return the workloads that a drill harms, and the objects that block it."""
+    return {name for found in drill.findings if not has_trait(found, Trait.HARMLESS) for name in found.objects}

@@ -1,0 +1,83 @@
+"""Choose the one step that ends the answer of `stowplan drill`."""
+
+from __future__ import annotations
+
+import shlex
+from collections.abc import Sequence
+from pathlib import Path
+from typing import NamedTuple
+
+from stowplan_autoscaling.experiment.wording.repeating import set_options_beside
+from stowplan_autoscaling.text.blocks import Paragraph
+
+from .result import DrillReport
+
+
+class Asked(NamedTuple):
+    """How the drills were asked for. `arguments` repeat them, but for the values of --set, which are in `sets`."""
+
+    results: str
+    arguments: Sequence[str] | None = None
+    """None if no command can add a patch, as for a Simulation of the user's."""
+    sets: Sequence[str] = ()
+    fails_gate: bool = False
+    multiplies_load: bool = False
+    is_own_example: bool = False
+    """The drills ran on their own example, which `plan` does not know."""
+
+
+def next_step(report: DrillReport, asked: Asked) -> Paragraph:
+    """Return the last line of the answer. Its command is never `plan`, which may have sent the user here."""
+    if report.is_interrupted:
+        return _step("run the same command again, which resumes.")
+    if report.baseline and not asked.multiplies_load:
+        return _for_change(report, asked)
+    statuses = set(report.statuses()) - {"not applicable"}
+    if report.patches:
+        return _with_fixes(report, asked, "simulate the drills again", "If no drill gets worse, apply the patches.")
+    if not statuses.isdisjoint({"failed", "degraded"}):
+        return _step("accept the risk, or remove the cause of finding 1 and drill again.")
+    if any(drill.gaps for drill in report.drills):
+        return _step('close the gaps under "Not evaluated", and drill again.')
+    if not statuses:
+        return _step("choose another drill, such as `stowplan drill node`.")
+    if any(drill.waiting_pods for drill in report.drills):
+        return _step("check that your cloud quota has room for a new node. The drills assume that.")
+    return _step("nothing needs a fix.")
+
+
+def _for_change(report: DrillReport, asked: Asked) -> Paragraph:
+    statuses = report.statuses()
+    is_alone = len({drill.candidate for drill in report.drills}) == 1
+    if "harm" in statuses:
+        if not is_alone:
+            return _step("do not apply an alternative that makes a drill worse.")
+        if report.patches:
+            return _with_fixes(
+                report, asked, "do not apply it as it is. Drill it", "If no drill gets worse, apply both."
+            )
+        return _step("do not apply it.")
+    if "not evaluated" in statuses:
+        return _step('close the gaps under "Not evaluated", and drill again.')
+    if asked.fails_gate:
+        return _step("remove the cause of finding 1. It fails --fail-on, although the change does not make it worse.")
+    if set(statuses) == {"not applicable"}:
+        return _step("choose another drill, such as `stowplan drill node`.")
+    text = "apply it." if is_alone else "apply the alternative that you prefer."
+    if not asked.is_own_example:
+        text += " If you have not planned it yet, first see its cost and its effect under load with `stowplan plan`."
+    return _step(text)
+
+
+def _with_fixes(report: DrillReport, asked: Asked, start: str, end: str) -> Paragraph:
+    folder = str(Path(asked.results, report.patches[0].folder))
+    text = f"{start} with the patches in {folder}. {end}"
+    if asked.arguments is None:
+        return _step(text)
+    edits = [edit for drill in report.drills for fix in drill.fixes if fix.confirmed for edit in fix.edits]
+    words = ["stowplan", "drill", *asked.arguments, *set_options_beside(edits, asked.sets), "--patch", folder]
+    return _step(text, shlex.join(words))
+
+
+def _step(text: str, command: str = "") -> Paragraph:
+    return Paragraph(f"Next: {text}", is_apart=True, command=command)
