@@ -9,7 +9,6 @@ from dataclasses import dataclass
 
 from conftest import REPOSITORY
 from live.page import markdown, with_table
-from live.recordings import status_of
 from live.savings import KEPT, TRIALS, Figure, figure_of, noise_of, predict, read_truth
 
 USED_FOR_THE_MODEL = {"loops-1", "node-groups-1", "consolidation-1"}
@@ -47,7 +46,6 @@ class Prediction:
     recording: str
     change: str
     noise: float
-    verdict: str
     cost: Figure
     replica_hours: Figure | None = None
 
@@ -67,7 +65,7 @@ def predictions_for(name, folder, results):
         print(f"{folder.name}: {arm}", flush=True)
         answer = predict(trial, folder, arm, results / folder.name)
         figures = [figure_of(trial, truth, arm, answer, metric) for metric in trial.metrics if metric in truth[arm]]
-        yield Prediction(name, folder.name, arm, noise_of(trial, truth), status_of(answer), *figures)
+        yield Prediction(name, folder.name, arm, noise_of(trial, truth), *figures)
 
 
 def span(values, unit="", sign=""):
@@ -76,22 +74,26 @@ def span(values, unit="", sign=""):
 
 
 def headline(predictions):
-    """Return the range of all errors, and what packing alone really changed."""
+    """Return two sentences on the errors of the answers."""
     errors = span([row.error for row in predictions])
     held_out = sum(row.is_held_out for row in predictions)
-    undecided = sum(row.verdict in {"no difference", "inconclusive"} for row in predictions)
-    accuracy = (
-        f"- **A predicted change of cost was {errors} percentage points off**, for {len(predictions)} changes that "
-        f"were really made, {held_out or 'none'} of them held out. Two unchanged clusters differ by "
-        f"{span([row.noise for row in predictions], '%')}. The predictions used eight seeds, while the default is two. "
-        f"For {undecided} of the {len(predictions)} changes, the answer found no clear difference."
+    unstated = sum(not row.cost.predicted for row in predictions)
+    return (
+        f"With the default options, **the change of cost that `plan` stated was {errors} percentage points off**, for "
+        f"{len(predictions)} changes that were really made, {held_out or 'none'} of them held out. For {unstated} of "
+        "them it stated no change, which counts as zero, and two unchanged clusters differ by "
+        f"{span([row.noise for row in predictions], '%')}.\n"
     )
+
+
+def packing_sentence(predictions):
+    """Return what packing alone really changed."""
     packed = {}
     for row in predictions:
         if row.change == "pack":
             packed.setdefault(PACKED.get(row.trial, "Deployments"), []).append(row.cost.real)
     effects = [f"by {span(changes, '%', '+')} for {workloads}" for workloads, changes in packed.items()]
-    return f"{accuracy}\n- Bin-packing alone changed the real cost {', and '.join(effects)}.\n"
+    return f"Bin-packing alone changed the real cost {', and '.join(effects)}.\n"
 
 
 def trial_cell(rows):
@@ -108,7 +110,7 @@ def table_of_changes(predictions):
     def cells(figure):
         return (f"{figure.predicted:+.1f}%", f"{figure.real:+.1f}%") if figure else ("", "")
 
-    lines = [("Trial", "Change", "Cost, predicted", "Real", "Replica-hours, predicted", "Real")]
+    lines = [("Trial", "Change", "Cost, stated", "Real", "Replica-hours, predicted", "Real")]
     for recording in dict.fromkeys(row.recording for row in predictions):
         rows = [row for row in predictions if row.recording == recording]
         for row in rows:
@@ -130,7 +132,8 @@ def main():
         for folder in sorted(KEPT.glob(f"{name}-*")):
             predictions.extend(predictions_for(name, folder, REPOSITORY / "build/accuracy"))
     rewrite(REPOSITORY / "README.md", accuracy=headline(predictions))
-    rewrite(REPOSITORY / "docs/accuracy.md", accuracy=headline(predictions), changes=table_of_changes(predictions))
+    summary = f"{headline(predictions)}\n{packing_sentence(predictions)}"
+    rewrite(REPOSITORY / "docs/accuracy.md", accuracy=summary, changes=table_of_changes(predictions))
 
 
 if __name__ == "__main__":

@@ -33,8 +33,6 @@ TRIALS = {
 }
 KEPT = Path(__file__).parent / "recorded"
 ALLOWED_POINTS = 5
-SEEDS = 8
-"""The median of two seeds can be four points from that of eight."""
 
 
 class Figure(NamedTuple):
@@ -56,16 +54,33 @@ def noise_of(trial, truth):
 
 
 def predict(trial, folder, arm, results):
-    """Return the answer of `plan` for one arm's change."""
-    options = [*trial.price_options(folder), "-f", folder / f"{arm}.yaml", "--seeds", str(SEEDS)]
+    """Return the answer of `plan` for one arm's change, with the default options."""
+    options = [*trial.price_options(folder), "-f", folder / f"{arm}.yaml"]
     snapshot, *of_snapshot = trial.inputs(folder)
     return plan(snapshot, results / arm, *of_snapshot, *options)
 
 
+def real_change(trial, truth, arm, metric="cost"):
+    return percent(statistics.mean(truth[name][metric] for name in trial.unchanged), truth[arm][metric])
+
+
+def stated_change(answer):
+    """Return the change of cost that the answer states, in percent. It is 0 if it states none."""
+    cost = answer["candidates"][1]["outcome"].get("cost")
+    return 100 * cost["share"] if cost else 0.0
+
+
 def figure_of(trial, truth, arm, answer, metric):
     before, after = trial.predicted(answer, metric)
-    real = percent(statistics.mean(truth[name][metric] for name in trial.unchanged), truth[arm][metric])
-    return Figure(percent(before, after), real, percent(truth["current"][metric], before))
+    predicted = stated_change(answer) if metric == "cost" else percent(before, after)
+    return Figure(predicted, real_change(trial, truth, arm, metric), percent(truth["current"][metric], before))
+
+
+def kept_recordings():
+    """Yield the name of the trial, the trial and the folder of each kept recording."""
+    for folder in sorted(KEPT.iterdir()):
+        name, _, seed = folder.name.rpartition("-")
+        yield name, TRIALS[name](int(seed)), folder
 
 
 def keep_recording(folder, target):

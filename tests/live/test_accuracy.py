@@ -1,35 +1,54 @@
 """The published accuracy comes from the kept recordings."""
 
-import statistics
+import pytest
 
-from live.accuracy import CHANGES, Prediction, headline
-from live.savings import KEPT, TRIALS, Figure, keep_recording, read_truth
+from live.accuracy import CHANGES, Prediction, headline, packing_sentence
+from live.savings import (
+    ALLOWED_POINTS,
+    KEPT,
+    Figure,
+    keep_recording,
+    kept_recordings,
+    predict,
+    read_truth,
+    real_change,
+    stated_change,
+)
 
 
 def test_the_headline_gives_the_whole_range_and_counts_what_is_held_out():
-    text = headline(
-        [
-            Prediction("loops", "loops-1", "pack", 5.4, "no difference", Figure(1.0, 0.5, 0)),
-            Prediction("jobs", "jobs-9", "pack", 2.0, "recommended", Figure(-19.0, -26.0, 0)),
-        ]
-    )
+    predictions = [
+        Prediction("loops", "loops-1", "pack", 5.4, Figure(0.0, 0.5, 0)),
+        Prediction("jobs", "jobs-9", "pack", 2.0, Figure(-19.0, -26.0, 0)),
+    ]
+    text = headline(predictions)
     assert "0.5 to 7.0 percentage points off" in text
     assert "1 of them held out" in text
-    assert "For 1 of the 2 changes, the answer found no clear difference" in text
-    assert "by +0.5% for Deployments, and by -26.0% for Jobs" in text
+    assert "For 1 of them it stated no change" in text
+    assert "by +0.5% for Deployments, and by -26.0% for Jobs" in packing_sentence(predictions)
+
+
+def large_changes():
+    for _, trial, folder in kept_recordings():
+        truth = read_truth(trial, folder)
+        for arm in trial.changes:
+            if abs(real := real_change(trial, truth, arm)) > 10:
+                yield pytest.param(trial, folder, arm, real, id=f"{folder.name}-{arm}")
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize(("trial", "folder", "arm", "real"), list(large_changes()))
+def test_the_answer_states_each_large_change_that_was_really_made(tmp_path, trial, folder, arm, real):
+    assert stated_change(predict(trial, folder, arm, tmp_path)) == pytest.approx(real, abs=ALLOWED_POINTS)
 
 
 def test_the_page_has_the_real_cost_of_every_kept_change_and_of_no_other(repository):
     table = (repository / "docs/accuracy.md").read_text(encoding="utf-8").split("<!-- changes -->")[1]
     rows = [[cell.strip(" `") for cell in line.split("|")[1:]] for line in table.strip().splitlines()[2:]]
     real = []
-    for folder in KEPT.iterdir():
-        name, _, seed = folder.name.rpartition("-")
-        trial = TRIALS[name](int(seed))
+    for name, trial, folder in kept_recordings():
         truth = read_truth(trial, folder)
-        unchanged = statistics.mean(truth[arm]["cost"] for arm in trial.unchanged)
-        for arm in trial.changes:
-            real.append((CHANGES[name, arm], f"{truth[arm]['cost'] / unchanged - 1:+.1%}"))
+        real += [(CHANGES[name, arm], f"{real_change(trial, truth, arm):+.1f}%") for arm in trial.changes]
     assert sorted((row[1], row[3]) for row in rows) == sorted(real)
 
 
