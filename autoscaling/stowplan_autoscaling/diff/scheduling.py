@@ -8,7 +8,6 @@ from hashlib import sha256
 from typing import TYPE_CHECKING, Any, Final, NamedTuple
 
 from stowplan_autoscaling.cluster.admission.routing import CRITICAL_CLASSES, OPT_OUT_LABEL
-from stowplan_autoscaling.loading.admission.applying import CHANGED
 from stowplan_autoscaling.loading.admission.readmission import readmitted
 from stowplan_autoscaling.loading.changed_fields import SCHEDULER, SIMULATION, rolls_out, workload_of
 from stowplan_autoscaling.loading.owners import at, put, template_of, with_template
@@ -21,7 +20,6 @@ from .loaded import records_between
 
 if TYPE_CHECKING:
     from stowplan_autoscaling.loading.load import LoadedSimulation
-    from stowplan_autoscaling.loading.manifests import Manifest
     from stowplan_scheduler.config import KubeSchedulerConfiguration
 
     from .records import ChangeRecord
@@ -60,13 +58,6 @@ class SchedulingChange:
     names_profile: bool
     """Whether the candidate gives workloads a schedulerName. In a profile's first gate, the baseline does so too."""
     is_whole_change: bool
-
-    def with_equal_restarts(self) -> tuple[LoadedSimulation, LoadedSimulation]:
-        """Return a baseline and a candidate that restart only the resized workloads, under their old schedulerName."""
-        objects = tuple(_restarted(old) if old.described in self.resized else old for old in self.before.objects)
-        baseline = replace(self.before, objects=objects, digest=self._digest("with restarts"))
-        scheduler = _with_missing_profiles(self.after.scheduler, self.before.scheduler)
-        return baseline, self._variant("without restarts", scheduler)
 
     def sides(self) -> tuple[LoadedSimulation, LoadedSimulation]:
         """Return the simulations whose releases use the old profiles, and the new ones.
@@ -153,10 +144,6 @@ def scheduling_change(before: LoadedSimulation, after: LoadedSimulation) -> Sche
         names_profile=bool(named),
         is_whole_change=not rest,
     )
-
-
-def _restarted(workload: Manifest) -> Manifest:
-    return with_template(workload, put(template_of(workload), ("metadata", "annotations", CHANGED), "restarted"))
 
 
 def _is_of_scheduling(record: ChangeRecord) -> bool:

@@ -14,6 +14,7 @@ from .amounts import counted
 from .comparison import COMPARISON_FILE, ComparisonReport, Ruling
 from .concluding import concluded
 from .confidence.backtest import backtest_of
+from .control_runs import RestartChecks
 from .executors.cell import COMPLETE, FAILED, Cell, folder_of
 from .executors.executor import Executor, Listener, Silent
 from .executors.local import LocalExecutor
@@ -58,18 +59,19 @@ def compare(
     """
     runner, listener = Runner(root, plan.load, stop), listener or Silent()
     profiles = ProfileChecks(plan, runner, executor, listener)
+    restarts = RestartChecks(plan, runner, executor, listener)
     with claimed(root):
-        report = _compare(plan, runner, executor, listener, profiles, early)
+        report = _compare(plan, runner, executor, listener, profiles, restarts, early)
         ahead: list[Cell] = []
         while report.is_complete and report.needs_more_seeds and plan.can_grow:
             plan = plan.with_another_seed()
             if early is not None:
                 early(f"undecided after {counted(len(report.seeds), 'seed')}; adding one, up to {plan.most_seeds}")
-            if profiles.rehearsals and isinstance(listener, Progress):
+            if (profiles.rehearsals or restarts.controls) and isinstance(listener, Progress):
                 listener.step("comparing", len(plan.candidates))
             spare = _for_idle_cores(plan, runner, executor)
             ahead += spare
-            report = _compare(plan, runner, executor, listener, profiles, None, spare)
+            report = _compare(plan, runner, executor, listener, profiles, restarts, None, spare)
         if report.is_complete:
             _discard([cell for cell in ahead if cell not in plan.cells], runner)
         if more_rulings is not None and report.is_complete:
@@ -77,7 +79,13 @@ def compare(
             Path(root, COMPARISON_FILE).unlink()
             checked = [each for name in plan.loaded if name != plan.baseline for each in more_rulings(name)]
             report = report_of(
-                plan, runner.found, None, report.backtest, checked=checked, rehearsals=profiles.rehearsals
+                plan,
+                runner.found,
+                None,
+                report.backtest,
+                checked=checked,
+                rehearsals=profiles.rehearsals,
+                control_runs=restarts.controls,
             )
             report = _stored(report, root)
         if try_fixes is not None and report.is_complete:
@@ -120,6 +128,7 @@ def _compare(
     executor: Executor,
     listener: Listener,
     profiles: ProfileChecks,
+    restarts: RestartChecks,
     early: Callable[[str], None] | None,
     spare: Sequence[Cell] = (),
 ) -> ComparisonReport:
@@ -132,8 +141,9 @@ def _compare(
             listener.progress(cell, 1.0)
     stopped: dict[Cell, str] = {}
     failures: list[str] = []
-    teller = _EarlyLines(plan, root, early, has_figures=not profiles.changes)
+    teller = _EarlyLines(plan, root, early, has_figures=not (profiles.changes or restarts.restarts))
     teller.reused(found)
+    restarts.reset()
     try:
         with closing(runner.run([*missing, *spare], executor, listener)) as done:
             for cell, result in done:
@@ -146,11 +156,14 @@ def _compare(
                 if result.state == FAILED:
                     failures.append(f"{cell}: {result.message}")
         if not failures:
+            restarts.run(plan)
             profiles.rehearse(plan)
     finally:
         judged = {cell: found[cell] for cell in plan.runs if cell in found}
         backtest = backtest_of(plan.first, _baseline_runs(plan, root, found))
-        report = report_of(plan, judged, stopped, backtest, rehearsals=profiles.rehearsals)
+        report = report_of(
+            plan, judged, stopped, backtest, rehearsals=profiles.rehearsals, control_runs=restarts.controls
+        )
         report = _stored(report, root)
     if failures:
         raise Failures(failures, report)
@@ -166,7 +179,7 @@ class _EarlyLines:
     """This class reports the backtest and the first figures once each, as soon as they exist, unless all is done."""
 
     def __init__(self, plan: Plan, root: str, tell: Callable[[str], None] | None, *, has_figures: bool) -> None:
-        """`has_figures` is false if the replay alone would mislead, as it does about a profile."""
+        """`has_figures` is false if the replay alone would mislead, as it does about a profile or a restart."""
         self._plan, self._root, self._tell = plan, root, tell
         self._has_backtest, self._owes_figures = False, has_figures
 

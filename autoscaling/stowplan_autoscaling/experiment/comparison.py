@@ -217,6 +217,19 @@ class FailedGate(ReportPart, frozen=True, kw_only=True):
     cost_objections: tuple[CostObjection, ...] = ()
 
 
+class Control(ReportPart, frozen=True, kw_only=True):
+    """The unchanged cluster, in which the same `workloads` restart and as many `nodes` are replaced as by a change."""
+
+    workloads: tuple[str, ...]
+    nodes: int
+    metrics: dict[str, Band]
+    """The metrics in which the change's differences are against this cluster, and not against the baseline."""
+    moves_cost: bool
+    """Whether its cost is among them, and clearly differs from the baseline's."""
+    ended_findings: tuple[Finding, ...] = ()
+    """The baseline's findings that the restarts alone end."""
+
+
 class CandidateReport(ReportPart, frozen=True, kw_only=True):
     """A candidate. `metrics`: by the name of the metric; a metric that it has no number for is left out.
 
@@ -255,6 +268,8 @@ class CandidateReport(ReportPart, frozen=True, kw_only=True):
     """The evicted pods of each workload, as the mean over the seeds."""
     outcome: CandidateOutcome | None = None
     """The baseline has none."""
+    control: Control | None = None
+    """Set if its cost or its evictions are read against the same restarts without the change."""
 
     def predicted(self, metric: str) -> Band | None:
         """Return the values of a metric, or None if the candidate has none of its own."""

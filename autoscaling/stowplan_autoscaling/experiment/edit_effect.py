@@ -37,9 +37,9 @@ def effect_on(found: Finding, before: RunState, after: RunState, edited: Collect
             return EditEffect("left", other)
     for other in after.findings:
         is_near = is_broken(other) and not set(found.objects).isdisjoint(other.objects)
-        if is_near and not has_trait(other, Trait.CHURN) and not _is_in(other, before):
+        if is_near and not has_trait(other, Trait.CHURN) and not is_in(other, before):
             return EditEffect("moved", other)
-    if not _is_in(found, before):
+    if not is_in(found, before):
         return EditEffect("unknown")
     if found.cost.monthly:
         # A node may stay for another cause, or for a timer that outlasts the run.
@@ -49,7 +49,8 @@ def effect_on(found: Finding, before: RunState, after: RunState, edited: Collect
     return EditEffect("fixed" if subjects.isdisjoint(after.pending) else "unknown")
 
 
-def _is_in(found: Finding, run: RunState) -> bool:
+def is_in(found: Finding, run: RunState) -> bool:
+    """Return whether a run has a finding of the same code and cause about one of the same objects."""
     return any(_is_same(found, other) for other in run.findings)
 
 

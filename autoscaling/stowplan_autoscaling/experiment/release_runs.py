@@ -71,16 +71,21 @@ class ProfileChecks:
         if any(cell not in self._runner.found for cell in plan.cells):
             return
         for name in list(self.rehearsals):
-            seeds = list(zip(self._replays(plan, plan.baseline), self._replays(plan, name), strict=True))
+            seeds = paired_replays(plan, self._runner, name)
             if needs_rehearsal(self.changes[name], *seeds[0]):
                 self.rehearsals[name] = self._rehearser.rehearse(self.changes[name], seeds)
             else:
                 del self.rehearsals[name]
 
-    def _replays(self, plan: Plan, candidate: str) -> list[Replay]:
-        root, found = self._runner.root, self._runner.found
-        cells = (cell for cell in plan.cells if cell.candidate == candidate)
-        return [Replay(plan.load(cell), folder_of(cell, root), found[cell]) for cell in cells]
+
+def paired_replays(plan: Plan, runner: Runner, candidate: str) -> list[tuple[Replay, Replay]]:
+    """Return the finished replays of the baseline and of a candidate, seed by seed."""
+
+    def replays(side: str) -> list[Replay]:
+        cells = (cell for cell in plan.cells if cell.candidate == side)
+        return [Replay(plan.load(cell), folder_of(cell, runner.root), runner.found[cell]) for cell in cells]
+
+    return list(zip(replays(plan.baseline), replays(candidate), strict=True))
 
 
 def needs_rehearsal(change: SchedulingChange, before: Replay, after: Replay) -> bool:
@@ -95,6 +100,11 @@ def needs_rehearsal(change: SchedulingChange, before: Replay, after: Replay) -> 
 
 def _mean_pods(replay: Replay, workloads: Collection[str]) -> dict[str, float]:
     return {name: footprint.pods for name, footprint in (replay.measures.footprints or {}).items() if name in workloads}
+
+
+def _mean_cores(replay: Replay, workloads: Collection[str]) -> float:
+    footprints = replay.measures.footprints or {}
+    return sum(footprint.cpu_requested for name, footprint in footprints.items() if name in workloads)
 
 
 def _has_scheduled_few(replay: Replay, workloads: Collection[str]) -> bool:
@@ -121,23 +131,16 @@ class Rehearser:
         Raises RunFailedError, OSError, and what the executor raises.
         """
         _, replay = seeds[0]
-        moves_jobs = any(_mean_pods(replay, change.others).values())
-        rehearsal = Rehearsal(change=change, obstacle=self._obstacle(change, replay), moves_jobs=moves_jobs)
-        if not rehearsal.obstacle:
-            runs = self._releases(change, len(seeds) if self.extent == "any size" else 0)
-            if runs is None:
-                return None
-            rehearsal = replace(rehearsal, before=runs[0], after=runs[1])
-        has_rest = not change.is_whole_change or (moves_jobs and not rehearsal.effect.is_clear)
-        if not (change.restarted and has_rest):
+        rehearsal = Rehearsal(
+            change=change,
+            obstacle=self._obstacle(change, replay),
+            moves_jobs=any(_mean_pods(replay, change.others).values()),
+            is_mostly_jobs=_mean_cores(replay, change.others) > _mean_cores(replay, change.moves),
+        )
+        if rehearsal.obstacle:
             return rehearsal
-        pairs = [replace(change, before=old.loaded, after=new.loaded).with_equal_restarts() for old, new in seeds]
-        name = change.after.candidate
-        baselines = self._replayed(f"{name}.baseline", [old for old, _ in pairs] if change.resized else [])
-        changes = self._replayed(f"{name}.change", [new for _, new in pairs])
-        if baselines is None or changes is None:
-            return None
-        return replace(rehearsal, restarted_baselines=baselines, unrestarted_changes=changes)
+        runs = self._releases(change, len(seeds) if self.extent == "any size" else 0)
+        return None if runs is None else replace(rehearsal, before=runs[0], after=runs[1])
 
     def _obstacle(self, change: SchedulingChange, replay: Replay) -> Obstacle:
         if self.extent == "none":
@@ -180,14 +183,6 @@ class Rehearser:
                     raise RunFailedError(f"{what}: {cell}: {result.message}")
                 if result.state == COMPLETE:
                     self.progress.progress(cell, 1.0)
-
-    def _replayed(self, name: str, simulations: Sequence[LoadedSimulation]) -> dict[int, Measures] | None:
-        """Return the replays of some simulations by seed, or None if they were stopped."""
-        loaded = {Cell(number, name, simulation.spec.seed): simulation for number, simulation in enumerate(simulations)}
-        runner = Runner(str(Path(self.root, _FOLDER)), loaded.__getitem__, self.stop)
-        missing = runner.missing(list(loaded))
-        runner.step("replaying with the same restarts on both sides", missing, self.executor, self.progress)
-        return {cell.seed: run for cell, run in runner.found.items()} if len(runner.found) == len(loaded) else None
 
 
 def _with_seed(loaded: LoadedSimulation, seed: int) -> LoadedSimulation:

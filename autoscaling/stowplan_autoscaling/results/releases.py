@@ -69,7 +69,9 @@ class AfterReleases(ReportPart, frozen=True, kw_only=True):
     restarts_one_side: bool = False
     """Whether the replay restarts workloads only with the change, as it does if their schedulerName changes."""
     replayed_rise: float = 0.0
-    """How much more a month costs in the replay, or 0 if that is noise. A cost gate reads this too."""
+    """How much more a month costs in the replay, or 0 if noise or restarts explain a rise. A cost gate reads it."""
+    yields_to_replay: bool = False
+    """Whether the replay sets the cost, because the profile matters more for Jobs, which no rehearsal has."""
 
     @property
     def rise(self) -> float:
@@ -88,7 +90,7 @@ class AfterReleases(ReportPart, frozen=True, kw_only=True):
     @property
     def sets_cost(self) -> bool:
         """Return whether its effect is the candidate's difference in cost."""
-        return self.is_whole_change and self.is_clear
+        return self.is_whole_change and self.is_clear and not self.yields_to_replay
 
 
 ONCE_REPLACED: Final = "once rollouts have replaced the pods"

@@ -130,8 +130,10 @@ def _doubts(report: TuningReport) -> list[str]:
 
 
 def about_cost(report: TuningReport) -> str:
-    """Return why the headline has no saving, and what the repairs cost."""
+    """Return why the headline has no saving, and what the restarts and the repairs cost."""
     clauses = [report.cost_basis] if report.saving is None else []
+    if report.about_restarts:
+        clauses.append(report.about_restarts)
     if report.repair_cost is not None and report.repair_cost > 0:
         clauses.append(f"the repairs alone add {money(report.repair_cost, report.currency)} a month")
     return sentence(*clauses)

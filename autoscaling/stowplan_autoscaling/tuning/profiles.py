@@ -6,7 +6,9 @@ from collections.abc import Callable
 from pathlib import Path
 from typing import NamedTuple
 
+from stowplan_autoscaling.diff.restarts import restarts_between
 from stowplan_autoscaling.diff.scheduling import scheduling_change
+from stowplan_autoscaling.experiment.control_runs import ControlRunner
 from stowplan_autoscaling.experiment.release_runs import Rehearser, Replay, needs_rehearsal
 
 from .trials import Run, Trials
@@ -35,7 +37,16 @@ def credit_of(before: Run, after: Run, trials: Trials, stop: Callable[[], bool])
         return Credit(0.0, harm.message)
     if rehearsal.effect.obstacle:
         return Credit(0.0, "its saving is not known, because the rollouts could not be rehearsed")
-    credited = rehearsal.credited(
-        after.measures, before.measures, after.loaded.spec.duration / 1e9, replay_saves=replayed > 0
-    )
-    return Credit(before.measures.values["cost"] - credited.values["cost"])
+    control = old.measures
+    needs_replay = rehearsal.moves_jobs or not change.is_whole_change
+    if needs_replay and (restarts := restarts_between(before.loaded, after.loaded)):
+        runner = ControlRunner(root=root, executor=trials.executor, stop=stop, progress=trials.progress)
+        controls = runner.run(after.loaded.candidate, restarts, [(old, new)])
+        if controls is None:
+            return None
+        control = controls.get(control.seed, control)
+    effect = rehearsal.beside_replay([new.measures], [old.measures], [control])
+    if not rehearsal.overrules(effect, replay_saves=replayed > 0):
+        return Credit(control.values["cost"] - new.measures.values["cost"])
+    credited = rehearsal.credited(new.measures, old.measures, after.loaded.spec.duration / 1e9)
+    return Credit(old.measures.values["cost"] - credited.values["cost"])

@@ -178,5 +178,7 @@ class TuningReport(ReportPart, frozen=True, kw_only=True):
     """With `cost_basis` and `side_effects`, the parts of the `summary` of a search that has advice."""
     cost_basis: str = ""
     side_effects: tuple[str, ...] = ()
+    about_restarts: str = ""
+    """How the bill moves, if the rollouts of the advice move it by themselves. `saving` leaves that part out."""
     has_short_history: bool = False
     """Whether `history` is less than a week. The summary then ends with `notice`."""

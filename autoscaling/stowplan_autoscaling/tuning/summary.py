@@ -9,7 +9,9 @@ from msgspec.structs import replace
 
 from stowplan_autoscaling.experiment.amounts import percent
 from stowplan_autoscaling.experiment.comparison import ComparisonReport
+from stowplan_autoscaling.experiment.judging.subject import Subject
 from stowplan_autoscaling.experiment.wording.parts import cost_range
+from stowplan_autoscaling.experiment.wording.restarts import bill_sentences
 from stowplan_autoscaling.inputs.formats.amounts import HOURS_PER_MONTH
 from stowplan_autoscaling.inputs.keys import Key
 from stowplan_autoscaling.results.findings.wording import brief_of
@@ -97,6 +99,7 @@ def result_of(search: Search, comparison: ComparisonReport | None) -> TuningRepo
         unchecked=tuple(search.unchecked),
         containers=tuple(_containers(search, confirmed, changes)),
         saving=round(cost.saving, 2) if cost.saving > 0 else None,
+        about_restarts=bill_sentences(Subject(comparison, comparison.candidates[-1])),
     )
     side_effects = [*_about_drills(search), *_side_effects(search, comparison), *sentences.in_batches(report)]
     return sentences.with_advice(report, search.subjects, cost, side_effects)
@@ -214,6 +217,9 @@ def _cost(search: Search, report: TuningReport, comparison: ComparisonReport) ->
         return Cost(-cost.median, cost.share or 0.0, comparison.is_estimate)
     if not has_autoscaler(search.trials.today):
         return Cost(has_autoscaler=False)
+    control = comparison.candidates[-1].control
+    if control is not None and control.moves_cost:
+        return Cost(source="a run with the same restarts")
     if shown and abs(after.cost - before.cost) > SAME_COST * before.cost:
         return Cost(doubt=f"the {shown}, which may be chance")
     return Cost()

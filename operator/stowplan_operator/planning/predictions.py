@@ -11,6 +11,7 @@ from stowplan_autoscaling.edits.folders import UNDO_FOLDER
 from stowplan_autoscaling.edits.undo import RECORD_FILE, Prediction, read_record
 from stowplan_autoscaling.experiment.comparison import ComparisonReport
 from stowplan_autoscaling.experiment.judging.stated_cost import deciding_releases
+from stowplan_autoscaling.experiment.judging.subject import Subject
 from stowplan_autoscaling.experiment.wording.parts import MONTHLY
 from stowplan_autoscaling.results.folder import replace_file
 
@@ -21,9 +22,8 @@ def prediction_of(report: ComparisonReport, candidate: str) -> Prediction | None
         return None
     for difference in report.differences:
         if (difference.candidate, difference.metric) == (candidate, MONTHLY):
-            baseline = next(side for side in report.candidates if side.is_baseline)
-            cost = baseline.metrics[MONTHLY].median
             side = next(side for side in report.candidates if side.name == candidate)
+            cost = Subject(report, side).reference.metrics[MONTHLY].median
             if (releases := deciding_releases(side, difference)) is not None:
                 if releases.before is None:
                     return None

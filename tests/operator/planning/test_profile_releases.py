@@ -43,7 +43,7 @@ def test_packing_saves_on_a_quiet_cluster_once_the_pods_are_replaced(tmp_path):
     assert "once rollouts have replaced the pods" in text
 
     def objections(**fields):
-        other = replace(proposed, after_releases=replace(effect, **fields))
+        other = replace(proposed, after_releases=replace(effect, **fields), outcome=None)
         return cost_objections(replace(report, candidates=(current, other)), 10, is_percent=True)
 
     assert not objections(replayed_rise=0.2 * NODE)
@@ -74,7 +74,7 @@ def test_a_mixed_change_gets_no_credit_for_a_restart_either(tmp_path, requests):
         pod["containers"][0]["resources"]["requests"] |= requests
     text, report = ask(tmp_path, cluster, [*manifests("named", PLACEBO), budget, *resized])
     assert "would go from" not in text
-    assert "That is not counted" in text
+    assert "as it would after any rollout of these workloads" in text
     effect = report.candidates[1].after_releases
     assert not effect.is_whole_change
     assert effect.replayed_rise <= -NODE
@@ -115,6 +115,12 @@ def test_replicas_that_packing_puts_on_one_node_are_a_lasting_side_effect(tmp_pa
     text, _ = ask(tmp_path, cluster, manifests("routed", scoring), "--fail-on=harm,not-evaluated")
     assert text.startswith("Caution: all replicas of Deployment shop/")
     assert "would run on one node" in text
+
+
+def test_releases_are_rehearsed_on_fixed_nodes_too(tmp_path):
+    scoring = {**PACKING, "plugins": {**PACKING["plugins"], "score": {"disabled": [{"name": "PodTopologySpread"}]}}}
+    text, _ = ask(tmp_path, Cluster(3).deployment("web", 3), manifests("routed", scoring))
+    assert text.startswith("Caution: all replicas of Deployment shop/web would run on one node")
 
 
 def test_a_rehearsal_can_be_stopped_and_resumed_and_is_left_out_for_too_many_pods(tmp_path, monkeypatch):

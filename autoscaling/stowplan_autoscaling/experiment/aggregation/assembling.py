@@ -67,6 +67,7 @@ from stowplan_scheduler.timestamps import format_time
 
 from .allocation import allocation_of
 from .changed_curves import changed_curves
+from .controls import Controls
 from .findings import explanations_of, findings_of
 from .profile_credit import ProfileCredit
 from .reviewing import rehearsal_gaps, review_of, rulings_of, with_rollouts
@@ -90,11 +91,12 @@ def report_of(
     *,
     checked: Sequence[Ruling] = (),
     rehearsals: Mapping[str, Rehearsal | None] | None = None,
+    control_runs: Mapping[str, Mapping[int, Measures] | None] | None = None,
 ) -> ComparisonReport:
     """Return the comparison of the finished runs. `stopped` says why the others did not finish.
 
     `checked` is harm that was found outside these runs. `rehearsals` has the releases of the candidates whose profile
-    needs them, or None for those that are not finished.
+    needs them, or None for those that are not finished. `control_runs` has the same for their controls, by seed.
     """
     names = [candidate.name for candidate in plan.candidates]
     whole = plan.whole
@@ -115,14 +117,17 @@ def report_of(
         defaults = tuple(map(_by_the_month, defaults))
     own = plan.goals if plan.first.spec.goals else ()
     by_name = {metric.name: metric for metric in metrics}
-    profiles = ProfileCredit(plan, found, rehearsals or {})
-    differences = _differences(plan, metrics, profiles.credited_runs, own, defaults)
+    controls = Controls(plan, changed, found, control_runs or {})
+    controls.keep_only_evictions({*priced, *unknown.workloads})
+    profiles = ProfileCredit(plan, found, rehearsals or {}, controls)
+    controls.keep_only_evictions(profiles.overruled)
+    differences = _differences(plan, metrics, profiles.credited_runs, controls, own, defaults)
     review = review_of(whole, changed)
     if review is not None:
-        review = profiles.with_harms(with_rollouts(review, whole, changed, found))
+        review = profiles.with_harms(with_rollouts(review, whole, changed, controls.without_restarts(found)))
         checked = [*rulings_of(review), *profiles.side_effects(), *checked]
     decisions = _decisions(
-        plan, changed, profiles.credited_runs, differences, defaults, by_name, checked, backtest, prices
+        plan, changed, profiles.credited_runs, differences, defaults, by_name, checked, backtest, prices, controls
     )
     for name, decision in decisions.items():
         differences |= {(name, plan.baseline, metric): judged for metric, judged in decision.differences.items()}
@@ -166,7 +171,7 @@ def report_of(
     report = ComparisonReport(
         schema=SCHEMA,
         name=plan.name,
-        is_complete=profiles.is_complete and all(cell in found for cell in plan.cells),
+        is_complete=profiles.is_complete and controls.is_complete and all(cell in found for cell in plan.cells),
         start=format_time(spec.start),
         duration=spec.duration / 1e9,
         seeds=plan.seeds,
@@ -193,6 +198,7 @@ def report_of(
                 allocation=allocations.get(name, first),
                 workloads=workloads.get(name, ()),
                 after_releases=profiles.effects.get(name),
+                control=controls.report_of(name),
             )
             for index, name in enumerate(names)
         ),
@@ -345,15 +351,24 @@ def _seeds(plan: Plan, name: str, against: str, found: Found) -> list[tuple[Meas
 
 
 def _differences(
-    plan: Plan, metrics: Sequence[MetricReport], found: Found, own: Sequence[Goal], outcomes: Sequence[Goal]
+    plan: Plan,
+    metrics: Sequence[MetricReport],
+    found: Found,
+    controls: Controls,
+    own: Sequence[Goal],
+    outcomes: Sequence[Goal],
 ) -> dict[tuple[str, str, str], Difference]:
     """Return the differences between all candidates on goals, and to the baseline on all that can be better."""
     chosen = {goal.metric for goal in own or outcomes}
     rules = {goal.metric: goal for goal in (*outcomes, *own)}
     names = [candidate.name for candidate in plan.candidates]
     result: dict[tuple[str, str, str], Difference] = {}
+    comparable = controls.without_restarts(found)
     for name, against in sorted(permutations(names, 2), key=lambda pair: pair[1] != plan.baseline):
-        seeds = _seeds(plan, name, against, found)
+        if against == plan.baseline:
+            seeds = [(run, controls.reference(name, today)) for run, today in _seeds(plan, name, against, found)]
+        else:
+            seeds = _seeds(plan, name, against, comparable)
         for metric in metrics:
             key = metric.name
             if not metric.better or (against != plan.baseline and key not in chosen):
@@ -385,6 +400,7 @@ def _decisions(
     checked: Sequence[Ruling],
     backtest: Backtest | None,
     prices: Prices,
+    controls: Controls,
 ) -> dict[str, Decision]:
     """Return the judge's decision about each candidate but the baseline."""
     goals = [goal.metric for goal in plan.goals] if plan.first.spec.goals else []
@@ -392,7 +408,8 @@ def _decisions(
     cost_error = _error_of("cost", backtest) or 0.0
     decisions = {}
     for name, change in changed.items():
-        seeds = _seeds(plan, name, plan.baseline, found)
+        untouched = _seeds(plan, name, plan.baseline, found)
+        seeds = [(run, controls.reference(name, today, only=judged)) for run, today in untouched]
         case = case_of(
             plan.first,
             plan.loaded[name],
@@ -401,6 +418,7 @@ def _decisions(
             cost_error,
             is_priced=name in prices.by_requests,
             explains_nodes=prices.explains_nodes(name),
+            has_control=controls.sets_cost(name),
         )
         own = [each for metric in judged if (each := differences.get((name, plan.baseline, metric)))]
         decisions[name] = judge(case, own, metrics, checked, goals)

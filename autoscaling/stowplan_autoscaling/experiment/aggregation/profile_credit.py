@@ -19,29 +19,36 @@ if TYPE_CHECKING:
     from stowplan_autoscaling.results.releases import AfterReleases
     from stowplan_autoscaling.results.review import Review
 
+    from .controls import Controls
+
 _MONTHLY: Final = "costPerMonth"
 
 
 class ProfileCredit:
     """The `effects` of the candidates' profiles, and the `credited_runs`, whose costs are the change's own doing."""
 
-    def __init__(self, plan: Plan, found: Mapping[Cell, Measures], rehearsals: Mapping[str, Rehearsal | None]) -> None:
+    def __init__(
+        self, plan: Plan, found: Mapping[Cell, Measures], rehearsals: Mapping[str, Rehearsal | None], controls: Controls
+    ) -> None:
         self._baseline = plan.baseline
         self._rehearsals = {name: rehearsal for name, rehearsal in rehearsals.items() if rehearsal is not None}
         self.is_complete = len(self._rehearsals) == len(rehearsals)
         self.credited_runs = dict(found)
         self.effects: dict[str, AfterReleases] = {}
+        self.overruled: set[str] = set()
+        """The candidates whose cost is that of the releases, and not that of the replay."""
+        seconds = plan.first.spec.duration / 1e9
         today = {cell.seed: run for cell, run in found.items() if cell.candidate == plan.baseline}
         for name, rehearsal in self._rehearsals.items():
             cells = [cell for cell in found if cell.candidate == name and cell.seed in today]
-            seeds = [(found[cell], today[cell.seed]) for cell in cells]
-            self.effects[name] = rehearsal.beside_replay(seeds)
-            saves = sum(new.values.get(_MONTHLY, 0.0) - old.values.get(_MONTHLY, 0.0) for new, old in seeds) < 0
-            for cell in cells:
-                seconds = plan.first.spec.duration / 1e9
-                self.credited_runs[cell] = rehearsal.credited(
-                    found[cell], today[cell.seed], seconds, replay_saves=saves
-                )
+            runs, untouched = [found[cell] for cell in cells], [today[cell.seed] for cell in cells]
+            references = [controls.reference(name, run) for run in untouched]
+            self.effects[name] = rehearsal.beside_replay(runs, untouched, references)
+            after, before = (sum(run.values.get(_MONTHLY, 0.0) for run in side) for side in (runs, untouched))
+            if rehearsal.overrules(self.effects[name], replay_saves=after < before):
+                self.overruled.add(name)
+                for cell in cells:
+                    self.credited_runs[cell] = rehearsal.credited(found[cell], today[cell.seed], seconds)
 
     def with_harms(self, review: Review) -> Review:
         """Return the review with the harm that only the releases show."""
@@ -52,8 +59,8 @@ class ProfileCredit:
 
     def side_effects(self) -> Iterator[Ruling]:
         """Yield the lasting side effects of all profiles."""
-        for rehearsal in self._rehearsals.values():
-            yield from rehearsal.side_effects()
+        for name, rehearsal in self._rehearsals.items():
+            yield from rehearsal.side_effects(self.effects[name])
 
     def with_share(self, difference: Difference) -> Difference:
         """Return a difference that the releases set with their share and their seeds, and any other as it is."""

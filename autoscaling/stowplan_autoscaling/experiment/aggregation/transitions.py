@@ -39,11 +39,12 @@ def with_settled_nodes(runs: Mapping[Cell, Measures]) -> Mapping[Cell, Measures]
     """Return the runs with the metric nodes.settled, if any of them has a transition."""
     if not any(run.transition for run in runs.values()):
         return runs
-    result = {}
-    for cell, run in runs.items():
-        nodes = run.transition.nodes_after if run.transition else run.values["nodes.mean"]
-        result[cell] = replace(run, values=run.values | {"nodes.settled": nodes})
-    return result
+    return {cell: replace(run, values=run.values | {"nodes.settled": settled_nodes(run)}) for cell, run in runs.items()}
+
+
+def settled_nodes(run: Measures) -> float:
+    """Return the mean number of a run's nodes, after any transition."""
+    return run.transition.nodes_after if run.transition else run.values["nodes.mean"]
 
 
 def transition_gaps(loaded: LoadedSimulation, runs: Sequence[Measures], baseline: Sequence[Measures]) -> Iterator[Gap]:

@@ -14,8 +14,8 @@ from stowplan_autoscaling.cosim.rehearsals.next_release import CongestedError
 from stowplan_autoscaling.cosim.rehearsals.rebuilt import RebuiltCluster, Shortfall
 from stowplan_autoscaling.cosim.rehearsals.stripping import Stripped, stripped
 from stowplan_autoscaling.diff.exercised import chooses_other_nodes, edited_pools, is_exercised
+from stowplan_autoscaling.diff.restarts import outdated_nodes
 from stowplan_autoscaling.experiment.amounts import counted
-from stowplan_autoscaling.experiment.monthly.conditions import outdated_nodes
 from stowplan_autoscaling.inputs.keys import REPLICATED
 from stowplan_autoscaling.loading.admission.applying import CHANGED
 from stowplan_autoscaling.loading.changed_fields import is_running

@@ -9,8 +9,8 @@ from msgspec.structs import replace
 
 from stowplan_autoscaling.diff.memory_metrics import off_memory
 from stowplan_autoscaling.diff.other_controllers import owner_assumptions, sidecar_assumptions
+from stowplan_autoscaling.diff.restarts import outdated_nodes
 from stowplan_autoscaling.experiment.amounts import share_of
-from stowplan_autoscaling.experiment.monthly.conditions import outdated_nodes
 from stowplan_autoscaling.experiment.monthly.weekdays import days_seen
 from stowplan_autoscaling.inputs.keys import Key
 from stowplan_autoscaling.loading.checks.run_times import RUN_TIME, without_run_time

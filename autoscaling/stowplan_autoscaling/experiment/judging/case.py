@@ -84,6 +84,8 @@ class Case:
     """Whether the candidate's cost follows from its requests, so that the node count adds no noise to it."""
     explains_nodes: bool = False
     """Whether the change of requests accounts for the difference in nodes, so that no restart excuses it."""
+    has_control: bool = False
+    """Whether the costs in `before` are those of a cluster with the same restarts."""
     same_load: Collection[str] = ()
     """The workloads whose load the change leaves as it is, without the consumers of queues."""
     container_growth: Mapping[str, float] = field(default_factory=dict)
@@ -284,6 +286,7 @@ def case_of(
     *,
     is_priced: bool = False,
     explains_nodes: bool = False,
+    has_control: bool = False,
 ) -> Case:
     """Return a candidate's case. `seeds` pairs its runs with the baseline's, in that order."""
     return Case(
@@ -302,6 +305,7 @@ def case_of(
         max_waits=accepted_waits(candidate),
         is_priced=is_priced,
         explains_nodes=explains_nodes,
+        has_control=has_control,
         same_load=_same_load(baseline, candidate),
         container_growth=_container_growth(baseline, candidate, rescaled(changes)),
     )

@@ -192,7 +192,7 @@ def _as_goal(weighed: _Weighed) -> _Weighed:
 def _cost(case: Case, metric: str, sample: Sample) -> _Weighed:
     before, weight = fmean(sample.before), weigh(sample)
     saves = weight in _COUNTS and sample.rise < 0 and (weight is Weight.REAL or max(sample.steps) <= sample.tolerance)
-    if sample.rise and before and case.is_repacking(sample.rise / before):
+    if sample.rise and before and not case.has_control and case.is_repacking(sample.rise / before):
         weight = Weight.NOISE
     elif saves and case.is_unresolved(sample.rise / before):
         return _Weighed(metric, sample, Weight.NOISE, is_price=True, is_unresolved=True)

@@ -3,8 +3,8 @@
 from __future__ import annotations
 
 from collections import Counter
-from collections.abc import Callable, Iterator, Mapping, Sequence
-from dataclasses import dataclass, field
+from collections.abc import Callable, Iterator, Sequence
+from dataclasses import dataclass
 from functools import cached_property
 from statistics import fmean, median
 from typing import TYPE_CHECKING, Final
@@ -48,11 +48,10 @@ class Rehearsal:
     obstacle: Obstacle = ""
     moves_jobs: bool = False
     """Whether the replay has pods under the profile that no release replaces, as those of Jobs."""
+    is_mostly_jobs: bool = False
+    """Whether those pods request more CPU than the released ones."""
     before: Sequence[ReleaseRun] = ()
     after: Sequence[ReleaseRun] = ()
-    restarted_baselines: Mapping[int, Measures] = field(default_factory=dict)
-    unrestarted_changes: Mapping[int, Measures] = field(default_factory=dict)
-    """These two have the replays with equal restarts, by seed. Each is empty if it would equal the baseline's."""
 
     @cached_property
     def effect(self) -> AfterReleases:
@@ -80,40 +79,32 @@ class Rehearsal:
             freed_nodes=rounded(fmean(freed)) if min(freed) > 0 else 0.0,
         )
 
-    def beside_replay(self, seeds: Sequence[tuple[Measures, Measures]]) -> AfterReleases:
-        """Return the effect with the rise in cost of the replays, which pair the candidate's with the baseline's."""
-        pairs = [(new.values[_MONTHLY], old.values[_MONTHLY]) for new, old in seeds if _MONTHLY in new.values]
-        if not pairs:
-            return self.effect
-        sample = Sample.of(pairs, "lower", 0.0)
-        if weigh(sample) is Weight.NOISE:
-            return self.effect
-        return replace(self.effect, replayed_rise=rounded(median(sample.steps)))
+    def beside_replay(
+        self, runs: Sequence[Measures], untouched: Sequence[Measures], controls: Sequence[Measures]
+    ) -> AfterReleases:
+        """Return the effect with what the candidate's replays show. Without a control, pass `untouched` for it."""
+        billed, own = _replayed_rise(runs, untouched), _replayed_rise(runs, controls)
+        matters_more = self.moves_jobs and abs(own) > abs(self.effect.rise)
+        return replace(
+            self.effect,
+            replayed_rise=min(billed, max(own, 0.0)),
+            yields_to_replay=self.is_mostly_jobs or matters_more,
+        )
 
-    def credited(self, run: Measures, baseline: Measures, seconds: float, *, replay_saves: bool) -> Measures:
-        """Return a candidate's replay of so many seconds, with the costs that are the change's own doing.
+    def overrules(self, effect: AfterReleases, *, replay_saves: bool) -> bool:
+        """Return whether the releases set the cost in place of the replay. `effect` is that of `beside_replay`."""
+        has_all_pods = effect.is_whole_change and not self.moves_jobs
+        return effect.sets_cost or (has_all_pods and (effect.restarts_one_side or replay_saves))
 
-        `replay_saves` says that the candidate's replays cost less than the baseline's, over all seeds.
-        """
-        effect, values = self.effect, dict(run.values)
-        is_unconfirmed = replay_saves and effect.is_whole_change and not self.moves_jobs
-        if not (effect.sets_cost or effect.restarts_one_side or is_unconfirmed):
-            return run
-        hours, nodes = seconds / 3600, 0.0
+    def credited(self, run: Measures, baseline: Measures, seconds: float) -> Measures:
+        """Return a candidate's replay of so many seconds, with the baseline's costs plus the profile's effect."""
+        effect, hours, nodes = self.effect, seconds / 3600, 0.0
         if effect.is_clear and effect.before and effect.after:
             nodes = effect.after.nodes - effect.before.nodes
-        of_profile = {_MONTHLY: effect.rise, "cost": effect.rise * hours / HOURS_PER_MONTH, "nodeHours": nodes * hours}
-        old, new = self.restarted_baselines.get(run.seed, baseline), self.unrestarted_changes.get(run.seed, baseline)
-        for metric in COSTS:
-            if not all(metric in side.values for side in (run, baseline, old, new)):
-                continue
-            today, of_rest = baseline.values[metric], new.values[metric] - old.values[metric]
-            own = today + of_rest + of_profile[metric]
-            if own < today and not effect.is_whole_change:
-                # The saving of a mixed change counts only as far as its replay shows it, too.
-                own = min(max(own, run.values[metric]), today)
-            values[metric] = rounded(own)
-        return replace(run, values=values)
+        rises = {_MONTHLY: effect.rise, "cost": effect.rise * hours / HOURS_PER_MONTH, "nodeHours": nodes * hours}
+        known = (metric for metric in COSTS if metric in run.values and metric in baseline.values)
+        costs = {metric: rounded(baseline.values[metric] + rises[metric]) for metric in known}
+        return replace(run, values=run.values | costs)
 
     def harms(self) -> Iterator[StaticFinding]:
         """Yield a finding for each workload whose pods lack a node only with the profile, in every seed."""
@@ -133,9 +124,9 @@ class Rehearsal:
                         candidate, "rollout", name, cause, f"{name} lacks {counted(lost, 'pod')} {ONCE_REPLACED}"
                     )
 
-    def side_effects(self) -> Iterator[Ruling]:
+    def side_effects(self, effect: AfterReleases) -> Iterator[Ruling]:
         """Yield a price for occasional stalls, for lost redundancy, and for a cost that no other ruling states."""
-        effect, candidate = self.effect, self.change.after.candidate
+        candidate = self.change.after.candidate
         stalls = [run.stalled for run in self.after if run.stalled]
         if 0 < len(stalls) < len(self.after) and not any(run.stalled for run in self.before):
             title = f"a rollout of {stalls[0]} may not finish"
@@ -164,7 +155,7 @@ class Rehearsal:
                     workload=names[0],
                     check=RELEASES,
                 )
-        if effect.rise > 0 and not effect.is_whole_change and not effect.restarts_one_side:
+        if effect.rise > 0 and not effect.sets_cost:
             amount = money(effect.rise, self.change.after.prices.currency)
             text = f"costs about {amount} a month ({share_of(effect.share or 0.0)}) more {ONCE_REPLACED}"
             yield Ruling(candidate=candidate, kind="price", text=text, check=RELEASES)
@@ -190,6 +181,14 @@ class Rehearsal:
             is_trend = is_trend and len(with_profile) > len(without)
         least = 1 if is_trend else len(_read(self.after)) / 2
         return sorted((name for name, rise in rises.items() if rise >= least), key=lambda name: (-rises[name], name))
+
+
+def _replayed_rise(after: Sequence[Measures], before: Sequence[Measures]) -> float:
+    """Return how much more a month costs in some replays than in others of the same seeds, or 0 if that is noise."""
+    seeds = [(new.values, old.values) for new, old in zip(after, before, strict=True)]
+    pairs = [(new[_MONTHLY], old[_MONTHLY]) for new, old in seeds if _MONTHLY in new and _MONTHLY in old]
+    sample = Sample.of(pairs, "lower", 0.0)
+    return rounded(median(sample.steps)) if pairs and weigh(sample) is not Weight.NOISE else 0.0
 
 
 def _read(runs: Sequence[ReleaseRun]) -> list[Reading]:

@@ -34,7 +34,8 @@ def side_effects_of(subject: Subject) -> tuple[SideEffectReport, ...]:
         SideEffectReport(kind="ruling", lasts=_lasts(subject, ruling), is_decided=ruling.kind == "price", ruling=ruling)
         for ruling in rulings
     ]
-    effects = _unused_commitment(subject), *ruled, _unfinished_deletion(subject), _more_evictions(subject)
+    evictions = _more_evictions(subject) or _evictions_of_restarts(subject)
+    effects = _unused_commitment(subject), *ruled, _unfinished_deletion(subject), evictions
     return tuple(effect for effect in effects if effect is not None)
 
 
@@ -64,18 +65,33 @@ def _more_evictions(subject: Subject) -> SideEffectReport | None:
         return None
     later = _later_evictions(subject)
     lasts = later is None or sum(later.values()) > subject.baseline.metrics["evictions"].high
+    if not lasts and subject.candidate.control is not None:
+        return None
     is_decided = not evictions.is_indicative or not lasts
     if not is_decided and _may_be_chance(subject, evictions):
         return None
-    usual = subject.baseline.evictions
-    added = {name: rounded(count - usual.get(name, 0.0)) for name, count in subject.candidate.evictions.items()}
     return SideEffectReport(
         kind="evictions",
         lasts=lasts,
         is_decided=is_decided,
         amount=ceil(evictions.median),
-        by_workload={name: count for name, count in added.items() if count > 0},
+        by_workload=_added_evictions(subject),
     )
+
+
+def _evictions_of_restarts(subject: Subject) -> SideEffectReport | None:
+    """Return the evictions that happen once, which the difference against a control leaves out."""
+    untouched, changed = (side.metrics.get("evictions") for side in (subject.baseline, subject.candidate))
+    if subject.candidate.control is None or untouched is None or changed is None or changed.low <= untouched.high:
+        return None
+    amount = ceil(changed.median - untouched.median)
+    return SideEffectReport(kind="evictions", lasts=False, amount=amount, by_workload=_added_evictions(subject))
+
+
+def _added_evictions(subject: Subject) -> dict[str, float]:
+    usual = subject.baseline.evictions
+    added = {name: rounded(count - usual.get(name, 0.0)) for name, count in subject.candidate.evictions.items()}
+    return {name: count for name, count in added.items() if count > 0}
 
 
 def _may_be_chance(subject: Subject, evictions: Difference) -> bool:

@@ -114,14 +114,10 @@ def cost_by_seed(report: ComparisonReport, name: str) -> list[float]:
     is_gated = any(candidate.name == name and candidate.gated_rise is not None for candidate in report.candidates)
     if cost is None or (not is_gated and (cost.outcome == "no difference" or is_negligible(cost))):
         return []
-    effect = next(candidate.after_releases for candidate in report.candidates if candidate.name == name)
-    if effect is not None and effect.sets_cost:
-        return list(effect.rises)
-    if effect is not None and effect.restarts_one_side:
-        # The replays include a restart that the difference leaves out.
-        return []
-    metrics = {candidate.name: candidate.metrics for candidate in report.candidates}
-    pairs = zip(metrics[report.baseline][_MONTHLY].values, metrics[name][_MONTHLY].values, strict=True)
+    subject = Subject(report, next(candidate for candidate in report.candidates if candidate.name == name))
+    if (releases := deciding_releases(subject.candidate, cost)) is not None:
+        return list(releases.rises) if releases.sets_cost else []
+    pairs = zip(subject.reference.metrics[_MONTHLY].values, subject.candidate.metrics[_MONTHLY].values, strict=True)
     return [new - old for old, new in pairs if old is not None and new is not None]
 
 
@@ -136,7 +132,7 @@ def supported(value: float, amounts: Sequence[float]) -> float:
 def deciding_releases(candidate: CandidateReport, cost: Difference | None) -> AfterReleases | None:
     """Return a candidate's rehearsed releases if they, and not its replay, are the answer about its cost."""
     effect = candidate.after_releases
-    if effect is None or cost is None or not effect.is_whole_change:
+    if effect is None or cost is None or not effect.is_whole_change or effect.yields_to_replay:
         return None
     return effect if effect.is_clear or cost.outcome == "no difference" else None
 

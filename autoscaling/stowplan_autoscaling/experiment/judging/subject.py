@@ -6,15 +6,27 @@ from dataclasses import dataclass
 from functools import cached_property
 from typing import Final
 
+from msgspec.structs import replace
+
 from stowplan_autoscaling.ecosystem.workloads import simulated_kind
 from stowplan_autoscaling.experiment.comparison import CandidateReport, ComparisonReport, Difference, Finding, Ruling
-from stowplan_autoscaling.experiment.edit_effect import EditEffect, RunState, effect_on
+from stowplan_autoscaling.experiment.edit_effect import EditEffect, RunState, effect_on, is_in
 from stowplan_autoscaling.inputs.keys import LONG_RUNNING, Key
 from stowplan_autoscaling.results.findings import chains, is_broken
 from stowplan_autoscaling.results.findings.symptom_code import SYMPTOM
 
 _POD_AUTOSCALERS: Final = ("HorizontalPodAutoscaler", "ScaledObject")
 OF_JOBS: Final = ("podsWaited", "meanWait", "longestWait", "podsKilled", "podsRetried")
+_SETTING_BEHIND: Final = {
+    "when-empty": "consolidationPolicy",
+    "consolidate-after": "consolidateAfter",
+    "consolidation-disabled": "consolidateAfter",
+    "disruption-budget": "budgets",
+    "utilization-threshold": "utilization-threshold",
+    "scale-down-delay": "scale-down-delay",
+    "unneeded-time": "scale-down-unneeded-time",
+}
+"""These causes of kept nodes come back after the next peak, unless a change edits that setting."""
 
 
 @dataclass(frozen=True)
@@ -81,9 +93,17 @@ class Subject:
             found
             for found in self.baseline.findings
             if len(found.seeds) == len(self.report.seeds) and self._bears_on(found)
-            if self._effect_on(found).outcome == "fixed"
+            if self._effect_on(found).outcome == "fixed" and self._is_own_doing(found)
         ]
         return list(chains(fixed))
+
+    def _is_own_doing(self, found: Finding) -> bool:
+        """Return whether the change itself ends a finding, and not the repacking that comes with it."""
+        review, control = self.report.review, self.candidate.control
+        if review is not None and (setting := _SETTING_BEHIND.get(found.cause)):
+            diff = review.diff_of(self.candidate.name)
+            return any(setting in field.path for change in diff for field in change.fields)
+        return control is None or not is_in(found, RunState(control.ended_findings))
 
     def remaining(self) -> list[Finding]:
         """Return the problems of the baseline that the change bears on, as the candidate still has them."""
@@ -100,7 +120,7 @@ class Subject:
 
     def _effect_on(self, found: Finding) -> EditEffect:
         # A cost that differs only by noise counts as the same.
-        old, new = (side.metrics.get("costPerMonth") for side in (self.baseline, self.candidate))
+        old, new = (side.metrics.get("costPerMonth") for side in (self.reference, self.candidate))
         has_costs = self.has_moved("costPerMonth") or self.has_moved("nodes.mean")
         before = RunState(self.baseline.findings, old.median if old and has_costs else None)
         after = RunState(self.candidate.findings, new.median if new and has_costs else None)
@@ -110,6 +130,19 @@ class Subject:
     def baseline(self) -> CandidateReport:
         """Return the cluster without the change."""
         return next(candidate for candidate in self.report.candidates if candidate.is_baseline)
+
+    @cached_property
+    def reference(self) -> CandidateReport:
+        """Return the baseline with the figures that the differences are against: the control's, where it has them."""
+        baseline, control = self.baseline, self.candidate.control
+        if control is None:
+            return baseline
+        metrics = baseline.metrics | control.metrics
+        if "nodes.mean" not in control.metrics:
+            return replace(baseline, metrics=metrics)
+        # The baseline's transition says nothing of the control's nodes.
+        metrics["nodes.mean"] = control.metrics.get("nodes.settled", metrics["nodes.mean"])
+        return replace(baseline, metrics=metrics, transition=None)
 
     def _bears_on(self, found: Finding) -> bool:
         if found.code in {"", SYMPTOM, "recorded-evictions"}:

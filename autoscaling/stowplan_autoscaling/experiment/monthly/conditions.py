@@ -58,18 +58,6 @@ def _is_steady(curve: Series, window: float) -> bool:
     return min(amounts) >= (1 - _STEADY) * max(amounts)
 
 
-def outdated_nodes(loaded: LoadedSimulation) -> set[str]:
-    """Return the initial nodes that are to be replaced because their pool asks for others."""
-    outdated = {name for pool in loaded.pools for name in pool.drifted}
-    if loaded.spec.supply.karpenter is not None:
-        for pool in loaded.pools:
-            offered = {(kind.name, offer.zone, offer.capacity_type) for kind in pool.types for offer in kind.offers}
-            for name, (kind, offer) in pool.given.items():
-                if (kind.name, offer.zone, offer.capacity_type) not in offered:
-                    outdated.add(name)
-    return outdated
-
-
 def gets_larger_nodes(loaded: LoadedSimulation) -> bool:
     """Return whether a node group replaces its nodes one for one by larger ones, which leaves some to scale down."""
     if loaded.spec.supply.cluster_autoscaler is None:

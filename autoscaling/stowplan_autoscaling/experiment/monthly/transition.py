@@ -6,6 +6,7 @@ from collections.abc import Callable, Sequence
 from math import ceil, isclose
 from typing import TYPE_CHECKING, Final
 
+from stowplan_autoscaling.diff.restarts import outdated_nodes
 from stowplan_autoscaling.kernel import SECOND
 from stowplan_autoscaling.loading.queries.node_prices import initial_rate
 from stowplan_autoscaling.loading.workloads.schedules import schedules_of
@@ -13,7 +14,7 @@ from stowplan_autoscaling.results.levels import rounded
 from stowplan_autoscaling.results.transition import Transition
 
 from .bill import Bill
-from .conditions import can_settle, gets_larger_nodes, has_steady_load, outdated_nodes, patience_of
+from .conditions import can_settle, gets_larger_nodes, has_steady_load, patience_of
 from .evictions import with_evictions
 from .lead_in import LeadIn
 

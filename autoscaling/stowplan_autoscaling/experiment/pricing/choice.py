@@ -9,6 +9,7 @@ from typing import TYPE_CHECKING, Final
 import numpy as np
 from msgspec.structs import replace
 
+from stowplan_autoscaling.experiment.measures.footprints import RATES
 from stowplan_autoscaling.experiment.measures.pool_use import runs_on_every_node
 from stowplan_autoscaling.experiment.measures.run_tables import Floats
 from stowplan_autoscaling.inputs.formats.amounts import HOURS_PER_MONTH
@@ -16,7 +17,7 @@ from stowplan_autoscaling.loading.schema.fields import Use
 from stowplan_autoscaling.results.levels import rounded
 
 from .by_requests import RequestPrice
-from .placement import Placement
+from .placement import COMPUTE, Placement
 from .recorded import RecordedCluster
 
 if TYPE_CHECKING:
@@ -50,7 +51,7 @@ class Prices:
     """The prices of the candidates that change only the number or the size of some pods."""
 
     def __init__(self, plan: Plan, changed: Mapping[str, Changes], found: Mapping[Cell, Measures]) -> None:
-        self._plan, self._found = plan, found
+        self._plan, self._changed, self._found = plan, changed, found
         self._baseline = {cell.seed: run for cell, run in found.items() if cell.candidate == plan.baseline}
         self._prices: dict[str, _Price] = {}
         # A hand-written Simulation has no chance placement from a real cluster, and is often about single nodes.
@@ -96,9 +97,13 @@ class Prices:
 
     def stated_in(self, report: ComparisonReport) -> ComparisonReport:
         """Return the report with how each candidate was priced."""
-        with_cost = {found.candidate for found in report.differences if found.metric == _MONTHLY}
+        with_cost = {found.candidate: found for found in report.differences if found.metric == _MONTHLY}
 
         def stated(candidate: CandidateReport) -> CandidateReport:
+            if candidate.control is not None and _MONTHLY in candidate.control.metrics and candidate.name in with_cost:
+                cost, least = with_cost[candidate.name], self._least_rise(candidate.name)
+                is_excused = least > max(0.0 if cost.is_noise else cost.median, 0.0)
+                return replace(candidate, gated_rise=least if is_excused else None)
             price = self._prices.get(candidate.name)
             if price is None or candidate.name not in with_cost:
                 return candidate
@@ -109,6 +114,24 @@ class Prices:
             )
 
         return replace(report, candidates=tuple(map(stated, report.candidates)))
+
+    def _least_rise(self, candidate: str) -> float:
+        """Return the rise that no control excuses: the price of the added requests, as far as the bill rises.
+
+        A node that a restart leaves behind may go again, but not once higher requests have filled it.
+        """
+        changes = self._changed[candidate]
+        seeds = [(self._baseline[cell.seed], self._found[cell]) for cell in self._cells(candidate)]
+        billed = float(np.median([new.values[_MONTHLY] - old.values[_MONTHLY] for old, new in seeds]))
+        if billed <= 0 or not changes.workloads:
+            return 0.0
+        before, after = (RecordedCluster(Placement(side)) for side in (self._plan.first, self._plan.loaded[candidate]))
+        price = RequestPrice(before, after, changes, seeds)
+        # Requests have no price of their own in a pool whose size something else sets, such as the policy WhenEmpty.
+        monthly = _share_of_bill(price, seeds[0][0])
+        if candidate in self._prices:
+            monthly = max(monthly, float(np.median(price.monthly)))
+        return rounded(min(monthly, billed))
 
     def _cells(self, candidate: str) -> list[Cell]:
         return sorted(cell for cell in self._found if cell.candidate == candidate and cell.seed in self._baseline)
@@ -145,6 +168,13 @@ def _price_of_whole_runs(price: RequestPrice, seeds: Sequence[tuple[Measures, Me
         # The verdict may still put these nodes down to repacking. A cost gate may not.
         return _Price(gated_rise=rounded(max(rise, float(np.median(price.monthly)))))
     return _Price(gated_rise=rounded(rise) if price.moves(1) else None, explains_nodes=price.moves(rise))
+
+
+def _share_of_bill(price: RequestPrice, baseline: Measures) -> float:
+    """Return what the added requests cost a month at the cluster's mean price, which includes its overhead."""
+    added = sum(float(growth.mean(axis=0)[COMPUTE] @ RATES) for growth in price.growth.values())
+    requested = sum(float(np.array([use.cpu, use.memory]) @ RATES) for use in baseline.pools or ())
+    return baseline.values[_MONTHLY] * added / requested if requested else 0.0
 
 
 def _moves_other_pods(changes: Changes) -> bool:

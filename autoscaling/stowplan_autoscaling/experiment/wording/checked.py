@@ -22,6 +22,7 @@ from stowplan_autoscaling.text.durations import seconds
 from . import parts
 from .effect import no_effect_clause, rebuilt_sentences, rollout_lines, saving_source, untested_setting
 from .profiles import has_own_nodes, profile_lines
+from .restarts import bill_sentences
 from .side_effects import side_effects
 from .sizes import size_doubts
 from .small_changes import is_priced_by_requests, scope_sentence
@@ -109,6 +110,8 @@ def _other_effects(subject: Subject) -> list[str]:
         # Of several alternatives, the headline does not say why one gets a caution.
         sentence(no_effect_clause(subject)) if len(report.candidates) > 2 and untested_setting(subject) else "",
         saving_source(subject, cost) if cost and cost.outcome == "better" and has_own_nodes(candidate) else "",
+        # The headline has these sentences only for one change, or for the best alternative.
+        bill_sentences(subject) if len(report.candidates) > 2 and candidate.name != report.verdict.recommended else "",
         *profile_lines(candidate, cost, report.currency),
         *rollout_lines(report, candidate.name),
         rebuilt_sentences(report, candidate.name) if _is_evaluated(subject) else "",

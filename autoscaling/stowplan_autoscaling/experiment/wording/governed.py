@@ -29,7 +29,7 @@ def governed_outcome(subject: Subject) -> str:
     for metric, title in _OF_CLUSTER.items():
         # The line about the cost has the nodes of a change of workloads.
         if (governs_nodes or metric in OF_JOBS) and subject.has_moved(metric):
-            before, after = (amount(_value(side, metric), "") for side in (subject.baseline, subject.candidate))
+            before, after = (amount(_value(side, metric), "") for side in (subject.reference, subject.candidate))
             if before != after:
                 return f"{title} would go from {before} to {after}."
     return ""

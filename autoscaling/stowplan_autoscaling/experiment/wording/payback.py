@@ -9,6 +9,7 @@ from typing import Final, NamedTuple
 from stowplan_autoscaling.experiment.amounts import counted, money, share_of
 from stowplan_autoscaling.experiment.comparison import CandidateReport, ComparisonReport, Difference
 from stowplan_autoscaling.experiment.judging.case import LEAST_SAVING
+from stowplan_autoscaling.experiment.judging.subject import Subject
 from stowplan_autoscaling.inputs.formats.amounts import HOURS_PER_MONTH
 from stowplan_autoscaling.results.undo import UndoReport
 from stowplan_autoscaling.text.blocks import Block, Cell, Listing, Paragraph
@@ -49,7 +50,7 @@ def payback_of(report: ComparisonReport, undo: UndoReport) -> Payback:
     elif _had_no_chance(undo, current, without, cost):
         payback = Payback("NotKnown", Verdict(_NO_SCALE_DOWN, unknown))
     else:
-        payback = _measured(report, current, cost)
+        payback = _measured(report, cost)
     if undo.undone < undo.edits:
         sentences = [*payback.verdict.sentences, f"This covers {undo.undone} of its {counted(undo.edits, 'edit')}."]
         return payback._replace(verdict=payback.verdict._replace(sentences=sentences))
@@ -66,13 +67,10 @@ def payback_blocks(report: ComparisonReport, undo: UndoReport, rollback: Sequenc
     ]
     if not undo.undone:
         return [*payback.verdict.paragraphs, *left]
-    current = next(candidate for candidate in report.candidates if candidate.is_baseline)
     cost = None if payback.saving is None else _cost(report)
     blocks: list[Block] = [
         *payback.verdict.paragraphs,
-        Listing(
-            "Estimated cost a month" if report.is_estimate else "Cost a month", _costs(report, undo, current, cost)
-        ),
+        Listing("Estimated cost a month" if report.is_estimate else "Cost a month", _costs(report, undo, cost)),
         Paragraph(_SAME_START if cost else "", "note"),
         *left,
     ]
@@ -96,7 +94,7 @@ def _obstacle(report: ComparisonReport, without: CandidateReport, cost: Differen
         return "its undo is not evaluated"
     if not report.seeds:
         return "its undo was not simulated"
-    if (effect := without.after_releases) is not None and effect.is_whole_change:
+    if (effect := without.after_releases) is not None and effect.is_whole_change and not effect.yields_to_replay:
         if effect.obstacle:
             return why_unknown(effect)
         was_to_save = (
@@ -122,16 +120,16 @@ def _median(candidate: CandidateReport, metric: str) -> float:
     return 0.0 if band is None else band.median
 
 
-def _with_change(report: ComparisonReport, current: CandidateReport) -> float:
+def _with_change(report: ComparisonReport) -> float:
     """Return what a month costs with the change, in the runs that the saving is from."""
     effect = report.candidates[-1].after_releases
     if effect is not None and effect.sets_cost and effect.before is not None:
         return effect.before.monthly_cost
-    return current.metrics[parts.MONTHLY].median
+    return Subject(report, report.candidates[-1]).reference.metrics[parts.MONTHLY].median
 
 
-def _measured(report: ComparisonReport, current: CandidateReport, cost: Difference) -> Payback:
-    without = _with_change(report, current) + cost.median
+def _measured(report: ComparisonReport, cost: Difference) -> Payback:
+    without = _with_change(report) + cost.median
     amount = f"{money(abs(cost.median), report.currency)} a month{_share(cost.median, without)}"
     effect = f"saves {amount}" if cost.median > 0 else f"costs {amount} more"
     if not cost.median:
@@ -151,14 +149,14 @@ def _measured(report: ComparisonReport, current: CandidateReport, cost: Differen
     return Payback("Paid", Verdict([f"The change paid: it {effect}."], Cell("paid", "good")), cost.median)
 
 
-def _costs(report: ComparisonReport, undo: UndoReport, current: CandidateReport, cost: Difference | None) -> list[str]:
+def _costs(report: ComparisonReport, undo: UndoReport, cost: Difference | None) -> list[str]:
     lines = []
     if report.backtest is not None:
         for total in report.backtest.totals:
             if total.name == "cost":
                 lines.append(f"recorded: {money(total.recorded * _MONTH / report.backtest.duration, report.currency)}")
     if cost is not None:
-        monthly = _with_change(report, current)
+        monthly = _with_change(report)
         lines.append(f"simulated with the change: {money(monthly, report.currency)}")
         lines.append(f"simulated without the change: {money(monthly + cost.median, report.currency)}")
     if undo.predicted_saving is not None:

@@ -29,6 +29,8 @@ def why_unknown(effect: AfterReleases) -> str:
 def has_own_nodes(candidate: CandidateReport) -> bool:
     """Return whether the nodes of a candidate's replay are those that its difference in cost stands for."""
     effect = candidate.after_releases
+    if candidate.control is not None and "nodes.mean" in candidate.control.metrics:
+        return True
     return effect is None or not (effect.sets_cost or effect.restarts_one_side)
 
 
@@ -38,7 +40,7 @@ def with_credited_cost(report: ComparisonReport, candidate: CandidateReport) -> 
         figures = {_MONTHLY: state.monthly_cost, "nodes.mean": state.nodes, "nodes.settled": state.nodes}
         bands = {name: replace(band, median=figures.get(name, band.median)) for name, band in candidate.metrics.items()}
         return replace(candidate, metrics=bands)
-    if has_own_nodes(candidate):
+    if has_own_nodes(candidate) and candidate.control is None:
         return candidate
     baseline = next(side for side in report.candidates if side.is_baseline)
     for cost in report.differences:
@@ -71,13 +73,11 @@ def profile_lines(candidate: CandidateReport, cost: Difference | None, currency:
         return []
     if deciding_releases(candidate, cost):
         return [] if cost.outcome == "no difference" else [_freed(effect)]
-    if effect.restarts_one_side and min(cost.median, 0.0) - effect.replayed_rise >= 1:
-        return [_own_share(effect, currency), "Any restart of the workloads would free nodes. That is not counted."]
     return [_own_share(effect, currency), _freed(effect)]
 
 
 def _own_share(effect: AfterReleases, currency: str) -> str:
-    if effect.is_whole_change:
+    if effect.is_whole_change and not effect.is_clear:
         # The headline has the figure of the replay, which shows the Jobs.
         found = (
             f"is not known, because {why_unknown(effect)}" if effect.obstacle else "is not clear, even after rollouts"
@@ -88,8 +88,11 @@ def _own_share(effect: AfterReleases, currency: str) -> str:
     if not effect.is_clear:
         return "The profile itself shows no clear saving, even after rollouts."
     amount = f"about {money(abs(effect.rise), currency)} a month ({share_of(effect.share or 0.0)})"
+    if effect.is_whole_change:
+        amount = f"about {money(abs(effect.rise), currency)} a month"
     does = f"save {amount}" if effect.rise < 0 else f"cost {amount} more"
-    return f"The profile itself would {does}, {ONCE_REPLACED}."
+    subject = "For Deployments and StatefulSets, the profile" if effect.is_whole_change else "The profile itself"
+    return f"{subject} would {does}, {ONCE_REPLACED}."
 
 
 def _unknown(effect: AfterReleases) -> str:

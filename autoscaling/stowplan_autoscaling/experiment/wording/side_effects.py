@@ -67,7 +67,9 @@ def _evictions(subject: Subject, effect: SideEffectReport) -> SideEffect:
     clause = f"the change {verb} cause about {counted(count, 'more eviction')} in {in_words(subject.report.duration)}"
     transition = subject.candidate.transition
     once = sum(transition.evictions.values()) if transition else 0
-    if 0 < once < count:
+    if once and subject.candidate.control is not None and subject.candidate.control.nodes:
+        why.append(f"Replacing the nodes would evict about {counted(once, 'pod')} once.")
+    elif 0 < once < count:
         why.append(f"Of those evictions, {once:,} would happen once, while nodes are replaced.")
     return SideEffect(clause, why=tuple(why))
 

@@ -41,6 +41,8 @@ _SIDES: Final = (Column("Without", "figure"), Column("With the change", "figure"
 _FAR_OFF: Final = 0.05
 """The table shows the real cluster too if the replay's cost is off by more than this share."""
 _AFTER_RELEASES: Final = "Simulated, at the usual replicas, after rollouts on both sides"
+_NODE_HOURS: Final = "Node-hours (no node has a price)"
+_EVICTIONS: Final = "Evictions, in all"
 _DOUBTS: Final = {"backtest": "its backtest error", "noise": "the variation between seeds"}
 
 _Row = tuple[str, str, str]
@@ -63,6 +65,11 @@ def comparison_blocks(subject: Subject) -> list[Block]:
     elif report.only or not releases:
         blocks = _workload_tables(report, candidate, effects)
     columns, cells = [Column("", "name", longest=40), *_SIDES], [list(map(Cell, row)) for row in rows]
+    if cells and candidate.control is not None and candidate.control.moves_cost:
+        # So far, the first figure of the cluster's rows is the control's.
+        untouched = _untouched_figures(subject)
+        columns.insert(2, Column("Restart only", "figure"))
+        cells = [[title, Cell(untouched.get(title.text, old.text)), old, new] for title, old, new in cells]
     if cells and (real := _real_figures(subject, releases)):
         columns.insert(1, Column("Real", "figure"))
         cells = [[title, Cell(real.get(title.text, "")), *sides] for title, *sides in cells]
@@ -97,6 +104,19 @@ def _real_figures(subject: Subject, releases: AfterReleases | None) -> dict[str,
     return {_cost_title(report): _amount(monthly), "Nodes": _number(nodes) if nodes else ""}
 
 
+def _untouched_figures(subject: Subject) -> dict[str, str]:
+    """Return the figures of the cluster without the change and without its restarts, by the titles of their rows."""
+    metrics = subject.baseline.metrics
+    figures = {
+        _NODE_HOURS: _number(metrics["nodeHours"].median),
+        "Nodes": _number(mean_nodes(subject.baseline)),
+        _EVICTIONS: _number(metrics["evictions"].median),
+    }
+    if parts.MONTHLY in metrics:
+        figures[_cost_title(subject.report)] = _amount(metrics[parts.MONTHLY].median)
+    return figures
+
+
 def _cost_title(report: ComparisonReport) -> str:
     return f"{report.currency} a month{', estimated' if report.is_estimate else ''}"
 
@@ -116,7 +136,7 @@ def _release_rows(report: ComparisonReport, releases: AfterReleases) -> list[_Ro
 
 def _cluster_rows(subject: Subject) -> list[_Row]:
     """Return the cost, and the nodes and evictions if they change."""
-    report, today, changed = subject.report, subject.baseline, subject.candidate
+    report, today, changed = subject.report, subject.reference, subject.candidate
     differences = {found.metric: found for found in report.differences if found.candidate == changed.name}
     cost = differences.get(parts.MONTHLY) or differences.get("nodeHours")
     has_gaps = bool(report.coverage and report.coverage.gaps_of(changed.name))
@@ -129,16 +149,22 @@ def _cluster_rows(subject: Subject) -> list[_Row]:
     if cost.metric == parts.MONTHLY:
         rows = [(_cost_title(report), _amount(before), _amount(after))]
     else:
-        rows = [("Node-hours (no node has a price)", _number(before), _number(after))]
+        rows = [(_NODE_HOURS, _number(before), _number(after))]
     others: list[_Row] = []
     is_by_nodes = changed.priced_by == "nodes" and has_own_nodes(changed)
     if is_by_nodes and "nodes.mean" in today.metrics and "nodes.mean" in changed.metrics:
         others.append(_side_by_side("Nodes", mean_nodes(today), mean_nodes(changed)))
     # More evictions are a side effect, which has a line of its own.
-    if subject.has_moved("evictions") and differences["evictions"].median < 0:
+    if subject.has_moved("evictions") and _evicts_fewer(subject):
         evictions = (side.metrics["evictions"].median for side in (today, changed))
-        others.append(_side_by_side("Evictions, in all", *evictions))
+        others.append(_side_by_side(_EVICTIONS, *evictions))
     return [*rows, *(row for row in others if row[1] != row[2])]
+
+
+def _evicts_fewer(subject: Subject) -> bool:
+    """Return whether a change evicts fewer pods than both the untouched cluster and any control."""
+    least = min(side.metrics["evictions"].median for side in (subject.baseline, subject.reference))
+    return subject.candidate.metrics["evictions"].median < least
 
 
 def _side_by_side(title: str, before: float, after: float) -> _Row:

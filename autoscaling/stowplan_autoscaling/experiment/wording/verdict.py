@@ -37,6 +37,7 @@ from .effect import no_effect_clause, untested_setting
 from .governed import governed_outcome
 from .predictions import check_prediction, failed_checks, measured_harms, prediction
 from .profiles import no_saving_sentences
+from .restarts import bill_sentences
 from .side_effects import side_effects
 from .sizes import requests_sentence
 
@@ -134,7 +135,7 @@ def _of_alternatives(report: ComparisonReport, subjects: Sequence[Subject]) -> V
     for best in subjects:
         if (name := best.candidate.name) == report.verdict.recommended and report.is_complete:
             outcome = outcome_of(best)
-            sentences = f"{outcome.word} at {name}, the best alternative.", _effect(best)
+            sentences = f"{outcome.word} at {name}, the best alternative.", _effect(best), bill_sentences(best)
             return Verdict([*sentences, parts.poor_replay(report.backtest)], outcome.badge, chosen=name)
     if any(is_open(report, subject.candidate.name) for subject in subjects):
         return outcomes_verdict(report)
@@ -168,11 +169,11 @@ def _safety(subject: Subject) -> Verdict:
     if outcome is Outcome.NO_HARM:
         if report.review is not None and not subject.has_run:
             return Verdict(["No harm found.", _why_no_run(report.review, subject.candidate.name)], outcome.badge)
-        return Verdict(["No harm found.", _effect(subject)], outcome.badge)
+        return Verdict(["No harm found.", _effect(subject), bill_sentences(subject)], outcome.badge)
     if outcome is Outcome.HARM:
         clause, rest = _worst_harm(subject)
     elif outcome is Outcome.CAUTION:
-        clause, rest = _worst_caution(subject), [_effect(subject) if subject.has_run else ""]
+        clause, rest = _worst_caution(subject), [_effect(subject), bill_sentences(subject)] if subject.has_run else []
     else:
         clause = _missing(subject)
         rest = [] if clause else list(report.verdict.lines)
@@ -273,6 +274,8 @@ def _effect(subject: Subject) -> str:
     if of_cost := later or (no_saving_sentences(releases) if releases else ""):
         return of_cost
     news = governed_outcome(subject) or requests_sentence(report, candidate) or _gains(report, candidate)
+    if cost is not None and bill_sentences(subject) and not (rebuilt and rebuilt.has_other_cost):
+        return f"{news} The change itself has no {'clear ' if cost.median else ''}effect on the cost.".strip()
     return f"{news} {_without_clear_change(cost, rebuilt)}".strip()
 
 

@@ -1,0 +1,80 @@
+"""Find the workloads and nodes that a change restarts, and repeat those restarts in the unchanged cluster."""
+
+from __future__ import annotations
+
+import re
+from collections.abc import Iterable
+from dataclasses import dataclass, replace
+from hashlib import sha256
+from typing import TYPE_CHECKING, Final
+
+from stowplan_autoscaling.loading.admission.applying import restarted
+from stowplan_autoscaling.loading.changed_fields import is_running
+from stowplan_autoscaling.loading.owners import template_of
+
+if TYPE_CHECKING:
+    from stowplan_autoscaling.loading.load import LoadedSimulation
+    from stowplan_autoscaling.supply.pools import Pool
+
+    from .records import ChangeRecord
+
+_ROLLED_KINDS: Final = ("Deployment", "StatefulSet", "DaemonSet")
+_SCALE_DOWN: Final = re.compile(
+    r"disruption\.(consolidat|budgets)|scale-down-|scaleDown|skip-nodes-with-|skipNodesWith"
+)
+
+
+@dataclass(frozen=True, slots=True)
+class Restarts:
+    """The workloads that a change rolls out, and the nodes that it replaces. Both happen once."""
+
+    workloads: frozenset[str]
+    nodes: frozenset[str]
+
+
+def restarts_between(before: LoadedSimulation, after: LoadedSimulation) -> Restarts | None:
+    """Return what a change restarts, or None if that is nothing, or if it deletes a pool or migrates the cluster."""
+    pools = {pool.name: pool for pool in after.pools if not pool.is_deleted}
+    migrates = (before.spec.supply.karpenter is None) != (after.spec.supply.karpenter is None)
+    if migrates or any(pool.given and pool.name not in pools for pool in before.pools):
+        return None
+    running = {old.described: old for old in before.of(*_ROLLED_KINDS) if old.dumped and is_running(old)}
+    workloads = frozenset(
+        new.described
+        for new in after.of(*_ROLLED_KINDS)
+        if new.described in running and is_running(new) and template_of(new) != template_of(running[new.described])
+    )
+    kept = {node for pool in before.pools if pool.given and not _shrinks(pool, pools[pool.name]) for node in pool.given}
+    nodes = frozenset(kept & (outdated_nodes(after) - outdated_nodes(before)))
+    return Restarts(workloads, nodes) if workloads or nodes else None
+
+
+def with_equal_restarts(unchanged: LoadedSimulation, restarts: Restarts) -> LoadedSimulation:
+    """Return the control: the unchanged cluster, which makes these restarts by its own strategies and budgets."""
+    objects = (restarted(old) if old.described in restarts.workloads else old for old in unchanged.objects)
+    pools = (replace(pool, drifted=pool.drifted | restarts.nodes.intersection(pool.given)) for pool in unchanged.pools)
+    digest = sha256(f"{unchanged.digest} {sorted(restarts.workloads)} {sorted(restarts.nodes)}".encode()).hexdigest()
+    return replace(unchanged, objects=tuple(objects), pools=tuple(pools), digest=digest)
+
+
+def edits_scale_down(records: Iterable[ChangeRecord]) -> bool:
+    """Return whether a change edits when the node autoscaler removes the nodes that are there."""
+    edits = (record for record in records if record.action == "changed" and not record.workloads)
+    return any(_SCALE_DOWN.search(record.leaf.path) for record in edits)
+
+
+def outdated_nodes(loaded: LoadedSimulation) -> set[str]:
+    """Return the initial nodes that are to be replaced because their pool asks for others."""
+    outdated = {name for pool in loaded.pools for name in pool.drifted}
+    if loaded.spec.supply.karpenter is not None:
+        for pool in loaded.pools:
+            offered = {(kind.name, offer.zone, offer.capacity_type) for kind in pool.types for offer in kind.offers}
+            for name, (kind, offer) in pool.given.items():
+                if (kind.name, offer.zone, offer.capacity_type) not in offered:
+                    outdated.add(name)
+    return outdated
+
+
+def _shrinks(old: Pool, new: Pool) -> bool:
+    """Return whether a lower maximum removes nodes of a group, which is no replacement."""
+    return new.spec.max != old.spec.max and new.spec.max is not None and new.spec.max < len(old.given)

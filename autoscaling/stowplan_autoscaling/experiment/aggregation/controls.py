@@ -1,0 +1,113 @@
+"""Read a change's cost and evictions against its control. docs/reference/rules/monthly-cost.md has the rules."""
+
+from __future__ import annotations
+
+from collections.abc import Collection, Mapping
+from typing import TYPE_CHECKING, Final
+
+from msgspec.structs import replace
+
+from stowplan_autoscaling.diff.restarts import edits_scale_down, restarts_between
+from stowplan_autoscaling.experiment.comparison import Control
+from stowplan_autoscaling.experiment.edit_effect import RunState, is_in
+from stowplan_autoscaling.experiment.judging.outcomes import COSTS
+from stowplan_autoscaling.experiment.judging.statistics import Sample, Weight, band, weigh
+from stowplan_autoscaling.results.levels import rounded
+
+from .findings import findings_of
+from .transitions import settled_nodes
+
+if TYPE_CHECKING:
+    from stowplan_autoscaling.diff.effects import Changes
+    from stowplan_autoscaling.experiment.executors.cell import Cell
+    from stowplan_autoscaling.experiment.measuring import Measures
+    from stowplan_autoscaling.experiment.plan import Plan
+
+_EVICTIONS: Final = "evictions"
+_OF_NODES: Final = (*COSTS, "nodes.mean", "nodes.settled", "requested.cpu", "requested.memory")
+_SAME_COST: Final = 0.01
+
+
+class Controls:
+    """The figures that stand in for the baseline's, for each candidate that has a control."""
+
+    def __init__(
+        self,
+        plan: Plan,
+        changed: Mapping[str, Changes],
+        found: Mapping[Cell, Measures],
+        control_runs: Mapping[str, Mapping[int, Measures] | None],
+    ) -> None:
+        self.is_complete = None not in control_runs.values()
+        self._plan = plan
+        self._untouched = {cell.seed: run for cell, run in found.items() if cell.candidate == plan.baseline}
+        self._runs: dict[str, Mapping[int, Measures]] = {}
+        self._figures: dict[str, dict[int, dict[str, float]]] = {}
+        """By candidate, seed and metric."""
+        for name, runs in control_runs.items():
+            if runs:
+                self._add(name, changed[name], runs)
+
+    def _add(self, candidate: str, changes: Changes, runs: Mapping[int, Measures]) -> None:
+        """Read a candidate against the runs of its control, by seed."""
+        self._runs[candidate], self._figures[candidate] = runs, {}
+        for seed, run in runs.items():
+            values = run.values | {"nodes.settled": settled_nodes(run)}
+            known = values.keys() & self._untouched[seed].values.keys()
+            self._figures[candidate][seed] = {name: values[name] for name in (*_OF_NODES, _EVICTIONS) if name in known}
+        cost = self._cost(candidate)
+        if cost.rise < -cost.tolerance and edits_scale_down(changes.records):
+            # The policy keeps these nodes away for good, while a restart frees them only until the next peak.
+            del self._figures[candidate]
+
+    def keep_only_evictions(self, candidates: Collection[str]) -> None:
+        """Stop reading the cost of these candidates against their controls, because their nodes do not set it."""
+        for candidate in candidates:
+            for figures in self._figures.get(candidate, {}).values():
+                for name in _OF_NODES:
+                    figures.pop(name, None)
+
+    def sets_cost(self, candidate: str) -> bool:
+        """Return whether a candidate's cost is read against its control."""
+        return any("nodeHours" in figures for figures in self._figures.get(candidate, {}).values())
+
+    def reference(self, candidate: str, baseline: Measures, only: Collection[str] = ()) -> Measures:
+        """Return a run of the baseline with the figures of a candidate's control: all of them, or `only` some."""
+        figures = self._figures.get(candidate, {}).get(baseline.seed, {})
+        chosen = {name: value for name, value in figures.items() if not only or name in only}
+        return replace(baseline, values=baseline.values | chosen) if chosen else baseline
+
+    def without_restarts(self, found: Mapping[Cell, Measures]) -> dict[Cell, Measures]:
+        """Return the runs less the effect of their restarts, so that candidates with other controls can be compared."""
+        runs = dict(found)
+        for cell, run in found.items():
+            if figures := self._figures.get(cell.candidate, {}).get(cell.seed):
+                untouched = self._untouched[cell.seed].values
+                names = (name for name in figures if name in run.values)
+                own = {name: rounded(run.values[name] - figures[name] + untouched[name]) for name in names}
+                runs[cell] = replace(run, values=run.values | own)
+        return runs
+
+    def report_of(self, candidate: str) -> Control | None:
+        """Return the record of a candidate's control, or None if it has none."""
+        if candidate not in self._figures:
+            return None
+        seeds = [self._figures[candidate].get(seed, {}) for seed in self._plan.seeds]
+        bands = {name: band([figures.get(name) for figures in seeds]) for name in sorted(seeds[0])}
+        restarts = restarts_between(self._plan.first, self._plan.loaded[candidate])
+        assert restarts is not None
+        restarted = RunState(findings_of(self._runs[candidate]))
+        return Control(
+            workloads=tuple(sorted(restarts.workloads)),
+            nodes=len(restarts.nodes),
+            metrics={name: values for name, values in bands.items() if values is not None},
+            moves_cost=self.sets_cost(candidate) and weigh(self._cost(candidate)) in {Weight.REAL, Weight.UNDECIDED},
+            ended_findings=tuple(found for found in findings_of(self._untouched) if not is_in(found, restarted)),
+        )
+
+    def _cost(self, candidate: str) -> Sample:
+        """Return the cost of the untouched cluster and of the control. Without prices, node-hours stand for it."""
+        seeds = self._figures[candidate]
+        metric = "costPerMonth" if all("costPerMonth" in figures for figures in seeds.values()) else "nodeHours"
+        before = [self._untouched[seed].values[metric] for seed in seeds]
+        return Sample(before, [figures[metric] for figures in seeds.values()], _SAME_COST * before[0])

@@ -1,0 +1,114 @@
+"""Decide which candidates need a control for their restarts, and run it on an executor."""
+
+from __future__ import annotations
+
+from collections.abc import Callable, Mapping, Sequence
+from dataclasses import dataclass
+from pathlib import Path
+from typing import TYPE_CHECKING, Final
+
+from stowplan_autoscaling.diff.effects import changes_between
+from stowplan_autoscaling.diff.restarts import Restarts, restarts_between, with_equal_restarts
+from stowplan_autoscaling.kernel import SECOND
+from stowplan_autoscaling.results.records import TABLES, PodRecord
+
+from .executors.cell import Cell, folder_of
+from .executors.executor import Silent
+from .executors.runner import Progress, Runner
+from .judging.statistics import Sample, Weight, weigh
+from .measures.run_tables import read_rows
+from .pricing.choice import Prices
+from .release_runs import Replay, paired_replays
+
+if TYPE_CHECKING:
+    from .executors.executor import Executor, Listener
+    from .measuring import Measures
+    from .plan import Plan
+
+_FOLDER: Final = "restarts"
+
+
+class RestartChecks:
+    """The controls of a comparison. Only a real cluster gets them, as a user's own Simulation runs as written."""
+
+    def __init__(self, plan: Plan, runner: Runner, executor: Executor, listener: Listener) -> None:
+        self._runner = runner
+        progress = listener if isinstance(listener, Progress) else Silent()
+        self._control_runner = ControlRunner(root=runner.root, executor=executor, stop=runner.stop, progress=progress)
+        self.restarts: dict[str, Restarts] = {}
+        """The candidates that may need a control."""
+        if plan.first.spec.recording is not None and plan.small_run is None:
+            for name, loaded in plan.loaded.items():
+                if name != plan.baseline and (restarts := restarts_between(plan.first, loaded)):
+                    self.restarts[name] = restarts
+        self.controls: dict[str, Mapping[int, Measures] | None] = dict.fromkeys(self.restarts)
+        """The runs of each candidate's control by seed, or None while they are not finished."""
+
+    def reset(self) -> None:
+        """Mark all controls as unfinished, before the replays of further seeds."""
+        self.controls = dict.fromkeys(self.restarts)
+
+    def run(self, plan: Plan) -> None:
+        """Run what the finished replays of a plan call for. Raises as `ControlRunner.run` does."""
+        if not self.restarts or any(cell not in self._runner.found for cell in plan.cells):
+            return
+        changed = {name: changes_between(plan.first, plan.loaded[name]) for name in self.restarts}
+        by_requests = Prices(plan, changed, {cell: self._runner.found[cell] for cell in plan.cells}).by_requests
+        has_autoscaler = bool(plan.first.pools) and plan.first.spec.supply.none is None
+        shared_names: dict[Restarts, str] = {}
+        for name, restarts in self.restarts.items():
+            shared_name = shared_names.setdefault(restarts, name)
+            seeds = paired_replays(plan, self._runner, name)
+            if (has_autoscaler and name not in by_requests) or _evicts_more(seeds):
+                self.controls[name] = self._control_runner.run(shared_name, restarts, seeds)
+            else:
+                del self.controls[name]
+
+
+@dataclass(frozen=True, slots=True, kw_only=True)
+class ControlRunner:
+    """Runs controls in a folder below `root`, and reuses those that are stored there."""
+
+    root: str
+    executor: Executor
+    stop: Callable[[], bool]
+    progress: Progress
+
+    def run(self, name: str, restarts: Restarts, seeds: Sequence[tuple[Replay, Replay]]) -> dict[int, Measures] | None:
+        """Return a control's runs by seed, or None if they were stopped. `seeds` pairs the baseline with the change.
+
+        The result is empty if only one of the control and the change finishes its restarts, as when the change repairs
+        a broken workload. Raises RunFailedError, OSError, and what the executor raises.
+        """
+        loaded = {
+            Cell(number, f"{name}.restart-only", old.measures.seed): with_equal_restarts(old.loaded, restarts)
+            for number, (old, _) in enumerate(seeds)
+        }
+        runner = Runner(str(Path(self.root, _FOLDER)), loaded.__getitem__, self.stop)
+        what = "replaying the same restarts without the change"
+        runner.step(what, runner.missing(list(loaded)), self.executor, self.progress)
+        if len(runner.found) < len(loaded):
+            return None
+        controls = [Replay(loaded[cell], folder_of(cell, runner.root), runner.found[cell]) for cell in loaded]
+        pairs = zip(controls, (new for _, new in seeds), strict=True)
+        if all(_unfinished(control, restarts) != _unfinished(change, restarts) for control, change in pairs):
+            return {}
+        return {cell.seed: runner.found[cell] for cell in loaded}
+
+
+def _evicts_more(seeds: Sequence[tuple[Replay, Replay]]) -> bool:
+    before, after = ([run.measures.values.get("evictions", 0.0) for run in side] for side in zip(*seeds, strict=True))
+    sample = Sample(before, after, tolerance=0.0)
+    return sample.rise > 0 and weigh(sample) is not Weight.NOISE
+
+
+def _unfinished(run: Replay, restarts: Restarts) -> Restarts:
+    """Return the workloads that end a run with one of their old pods, and the old nodes that are never replaced."""
+    recorded, start = {pod.ref.path for pod in run.loaded.of("Pod")}, -run.loaded.spec.settle / SECOND
+    rows = read_rows(run.folder, TABLES[PodRecord], "pod", "workload", "created", "ended")
+    # A StatefulSet's new pod has the name of its old one.
+    with_old_pods = {
+        workload for pod, workload, created, ended in rows if pod in recorded and float(created) <= start and not ended
+    }
+    old_nodes = run.measures.transition.remaining_nodes if run.measures.transition else ()
+    return Restarts(restarts.workloads.intersection(with_old_pods), restarts.nodes.intersection(old_nodes))
