@@ -6,12 +6,13 @@ from collections.abc import Iterator
 from copy import deepcopy
 from typing import Any, Final, NamedTuple
 
-from stowplan_autoscaling.edits.edit import Identity, ObjectEdit
+from stowplan_autoscaling.edits.edit import Identity, ObjectEdit, written_key
+from stowplan_autoscaling.edits.helm_releases import container_records
+from stowplan_autoscaling.edits.helm_values import ValuesMatcher, amounts_in, blocks_in
 from stowplan_autoscaling.inputs.leaves import Leaf, Object
 from stowplan_autoscaling.inputs.needs import MIN_READY
-from stowplan_autoscaling.loading.admission.applying import CONTAINERS, amounts_of
+from stowplan_autoscaling.loading.admission.applying import CONTAINERS
 from stowplan_autoscaling.loading.owners import at, controller_in, dig, entries, put, target_in, template_in
-from stowplan_scheduler.quantity import QuantityError
 
 from .ownership import Ownership
 from .packaged import is_package, unfolded
@@ -57,12 +58,12 @@ class Inference:
 
     def _carry_amount(self, pair: ObjectEdit, owner: Object, leaf: Leaf, resources: Leaf) -> bool:
         part, resource = leaf.keys[-2:]
-        drops_amount = any(name not in at(resources.new, section) for section, name in _amounts(resources.old))
+        drops_amount = any(name not in at(resources.new, section) for section, name in amounts_in(resources.old))
         if drops_amount and is_package(owner):
             # The chart's default takes over, and only the chart knows it.
             return False
-        match = self._container_with(resources.old, owner)
-        if match is None or not _amounts(resources.new):
+        match = self._container_with(resources.keys, resources.old, owner)
+        if match is None or not amounts_in(resources.new):
             return False
         for container in _containers(self._edited(match.workload, pair)):
             if container.get("name") in match.names:
@@ -71,29 +72,21 @@ class Inference:
                 container["resources"] = put(container.get("resources"), (part,), kept)
         return True
 
-    def _container_with(self, resources: Any, owner: Object) -> _Container | None:
-        """Return the only owned container with these amounts. It may have more, from a chart's defaults."""
-        wanted = _amounts(resources)
-        # Of two components with equal values, one may be switched off.
-        if not wanted or sum(_amounts(mapping) == wanted for mapping in _mappings(unfolded(owner))) != 1:
-            return None
-        matches = []
-        for workload in self._ownership.owned_by(owner):
-            pod = at(template_in(workload), "spec")
-            main = _names_with(wanted, entries(pod, "containers"))
-            init = _names_with(wanted, entries(pod, "initContainers"))
-            if main:
-                # Many charts and operators size their init containers like the main one.
-                matches += [_Container(workload, [name, *init]) for name in main]
-            else:
-                matches += [_Container(workload, [name]) for name in init]
-        return matches[0] if len(matches) == 1 else None
+    def _container_with(self, keys: tuple[str, ...], resources: Any, owner: Object) -> _Container | None:
+        """Return the only owned container that the block of resources at these keys sizes."""
+        workloads = {written_key(workload): workload for workload in self._ownership.owned_by(owner)}
+        containers = {key: container_records(workload) for key, workload in workloads.items()}
+        for match in ValuesMatcher(list(blocks_in(unfolded(owner))), containers).matches.values():
+            if match.block.keys == keys and match.block.amounts == amounts_in(resources):
+                return _Container(workloads[match.workload], [match.container, *match.followers])
+        return None
 
     def _carry_count(self, pair: ObjectEdit, owner: Object, leaf: Leaf, siblings: Object) -> bool:
         field, old, new = _COUNTS[leaf.keys[-1]], _count(leaf.old), _count(leaf.new)
         if old is None or new is None:
             return False
-        if field == "replicas" and (container := self._container_with(siblings.get("resources"), owner)):
+        keys = *leaf.keys[:-1], "resources"
+        if field == "replicas" and (container := self._container_with(keys, siblings.get("resources"), owner)):
             options = [container.workload]
         else:
             options = self._ownership.owned_by(owner)
@@ -140,14 +133,6 @@ def _is_switched_off(mapping: Leaf) -> bool:
     return mapping.parent is not None and _is_switched_off(mapping.parent)
 
 
-def _names_with(wanted: dict[tuple[str, str], int], containers: list[Object]) -> list[str]:
-    return [
-        str(container.get("name"))
-        for container in containers
-        if wanted.items() <= _amounts(container.get("resources")).items()
-    ]
-
-
 def _is_of_keda(value: Object) -> bool:
     """Return whether this is the HPA that KEDA derives from a ScaledObject."""
     return controller_in(value).get("kind") == "ScaledObject"
@@ -155,15 +140,6 @@ def _is_of_keda(value: Object) -> bool:
 
 def _containers(workload: Object) -> list[Object]:
     return [container for part in CONTAINERS for container in entries(at(template_in(workload), "spec"), part)]
-
-
-def _amounts(resources: Any) -> dict[tuple[str, str], int]:
-    """Return the requests and limits in a mapping, or none if one is no quantity."""
-    try:
-        parts = amounts_of(resources)
-    except (QuantityError, TypeError):
-        return {}
-    return {(part, name): amount for part, amounts in parts.items() for name, amount in amounts.items()}
 
 
 def _count(value: Any) -> int | None:

@@ -22,10 +22,11 @@ _CHART_VERSION: Final = re.compile(r"-v?[0-9]+\.[0-9]+.*$")
 
 
 class ContainerRecord(msgspec.Struct, frozen=True):
-    """A container as its pod template has it."""
+    """A container as its pod template has it. With `is_init`, it ends before the others start, unlike a sidecar."""
 
     image: str
     resources: dict[str, Any]
+    is_init: bool = False
 
 
 class WorkloadRecord(msgspec.Struct, frozen=True):
@@ -38,12 +39,13 @@ class WorkloadRecord(msgspec.Struct, frozen=True):
 
 
 class ReleaseRecord(msgspec.Struct, frozen=True):
-    """A Helm release. `flux` is the HelmRelease that installs it, if any."""
+    """A Helm release. `flux` is the HelmRelease that installs it, if any, and `application` that of Argo CD."""
 
     namespace: str
     name: str
     flux: Key | None
     workloads: tuple[WorkloadRecord, ...]
+    application: Key | None = None
 
     def __str__(self) -> str:
         return f"{self.namespace}/{self.name}"
@@ -61,17 +63,25 @@ def workload_record(value: Object) -> WorkloadRecord | None:
     pod, labels = at(template_in(value), "spec"), at(value, "metadata", "labels")
     if not pod or at(value, "metadata").get("ownerReferences") or value["kind"] == "Pod":
         return None
-    containers = {
-        str(container.get("name")): ContainerRecord(str(container.get("image") or ""), at(container, "resources"))
-        for container in (*entries(pod, "containers"), *entries(pod, "initContainers"))
-    }
     chart = _CHART_VERSION.sub("", str(labels.get("helm.sh/chart") or labels.get("chart") or ""))
-    return WorkloadRecord(written_key(value), chart, at(value, "spec").get("replicas"), containers)
+    return WorkloadRecord(written_key(value), chart, at(value, "spec").get("replicas"), container_records(value))
+
+
+def container_records(workload: Object) -> dict[str, ContainerRecord]:
+    """Return the containers of a workload's pod template by name."""
+    records = {}
+    for part in ("containers", "initContainers"):
+        for container in entries(at(template_in(workload), "spec"), part):
+            is_init = part == "initContainers" and container.get("restartPolicy") != "Always"
+            image = str(container.get("image") or "")
+            records[str(container.get("name"))] = ContainerRecord(image, at(container, "resources"), is_init)
+    return records
 
 
 def releases_file(objects: Iterable[Object], kubernetes_version: str) -> dict[str, bytes]:
     """Return the file with the releases among a cluster's objects, by its name, or nothing if there are none."""
     workloads: dict[tuple[str, str, Key | None], list[WorkloadRecord]] = defaultdict(list)
+    applications: dict[Key, Key] = {}
     for value in objects:
         if (workload := workload_record(value)) is None:
             continue
@@ -79,13 +89,17 @@ def releases_file(objects: Iterable[Object], kubernetes_version: str) -> dict[st
         flux = None
         if manager := managers.get(HELM_RELEASE):
             flux = Key("HelmRelease", manager.namespace, manager.name)
+        elif manager := managers.get(APPLICATION):
+            applications[workload.target] = Key("Application", manager.namespace, manager.name)
         if helm := managers.get(HELM):
             workloads[helm.namespace, helm.name, flux].append(workload)
         elif installer := managers.get(HELM_RELEASE) or managers.get(APPLICATION):
             workloads[workload.target.namespace, installer.name, flux].append(workload)
     if not workloads:
         return {}
-    releases = tuple(ReleaseRecord(*names, tuple(own)) for names, own in workloads.items())
+    releases = tuple(
+        ReleaseRecord(*names, tuple(own), applications.get(own[0].target)) for names, own in workloads.items()
+    )
     return {RELEASES_FILE: msgspec.json.encode(HelmReleases(kubernetes_version=kubernetes_version, releases=releases))}
 
 

@@ -40,7 +40,7 @@ def root_of(text: str) -> yaml.Node | None:
 
 
 def scalars_of(text: str) -> list[Scalar]:
-    """Return the values of a YAML document, with those of its inline patches. An anchored value comes once."""
+    """Return the values of a YAML document, with its inline patches and Helm values. An anchored value comes once."""
     return list({scalar.start: scalar for scalar in _in_part(text, 0, len(text))}.values())
 
 
@@ -96,7 +96,8 @@ def _entries(node: yaml.MappingNode) -> list[tuple[yaml.Node, str, str]]:
 
 def _in_scalar(text: str, offset: int, node: yaml.Node, key: str, quote: str) -> Iterator[Scalar]:
     style, start, end = getattr(node, "style", None) or "", offset + node.start_mark.index, offset + node.end_mark.index
-    if key in _INLINE_PATCHES and style in {"|", ">"}:
+    is_helm_values = key == "values" and style == "|"
+    if is_helm_values or (key in _INLINE_PATCHES and style in {"|", ">"}):
         yield from _in_part(text, text.find("\n", start, end) + 1 or end, end)
     elif key in _INLINE_PATCHES and style:
         yield from _in_part(text, start + 1, end - 1)

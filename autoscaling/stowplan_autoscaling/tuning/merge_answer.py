@@ -96,8 +96,8 @@ def merge_warnings(merge: Merge) -> list[str]:
     """Return what the merge could not check."""
     if not merge.unrendered:
         return merge.warnings
-    names = some_of([key.name for key in dict.fromkeys(merge.unrendered)])
-    found = f"the values of HelmRelease {names} were found by their amounts, and were not rendered with the chart"
+    names = some_of([f"{key.kind} {key.name}" for key in dict.fromkeys(merge.unrendered)])
+    found = f"the values of {names} were found by their amounts, and were not rendered with the chart"
     return [found, *merge.warnings]
 
 

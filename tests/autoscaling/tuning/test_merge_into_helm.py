@@ -1,4 +1,4 @@
-"""Advice lands in Helm values: in a file that the real Helm renders, or in a Flux HelmRelease."""
+"""Advice lands in Helm values: in a file that the real Helm renders, in a HelmRelease or in an Application."""
 
 import json
 import os
@@ -462,6 +462,102 @@ def test_the_helm_release_of_a_shared_base_gets_its_values_in_the_overlay(monkey
     resources = {"requests": {"cpu": "50m", "memory": "900Mi"}, "limits": {"memory": "4Gi"}}
     assert (merge.left, built["spec"]["values"]["containers"]) == ([], [{"name": "app", "resources": resources}])
     assert Path("base/web.yaml").read_text() == RELEASE
+
+
+APPLICATION = """\
+apiVersion: argoproj.io/v1alpha1
+kind: Application
+metadata: {name: web, namespace: argocd}
+spec:
+  destination: {namespace: shop}
+  source:
+    helm:
+      values: |
+        resources:
+          requests:
+            cpu: 0.1  # idle
+          limits: {memory: 4Gi}
+"""
+OF_ARGO = {"web": workload("web", SIZE, labels={"argocd.argoproj.io/instance": "web"})}
+
+
+@pytest.mark.parametrize(
+    "text",
+    [
+        APPLICATION,
+        APPLICATION.replace("values: |", "valuesObject:"),
+        APPLICATION.replace("source:\n    helm", "sources:\n  - ref: files\n  - helm"),
+        APPLICATION.replace("\n", "\r\n"),
+        APPLICATION.replace("limits: {memory: 4Gi}", "# The chart has a default limit."),
+    ],
+)
+def test_an_application_gets_the_request_in_its_inline_values(text):
+    write({"apps/web.yaml": text})
+    advice, _ = advised(OF_ARGO, ("web", CPU, "50m"))
+    assert "Application web" in merge_warnings(merge_into(advice, Path("apps")))[0]
+    assert Path("apps/web.yaml").read_bytes().decode() == text.replace("0.1", "50m")
+    again = merge_into(advice, Path("apps"))
+    assert (again.changed, again.left) == ([], [])
+
+
+@pytest.mark.parametrize(
+    ("text", "path", "reason"),
+    [
+        (APPLICATION, MEMORY, "to valuesObject"),
+        (APPLICATION.replace("shop", "test"), CPU, "Its destination"),
+        (f"{APPLICATION}      parameters: [{{name: resources.requests.cpu, value: 100m}}]\n", CPU, "parameters"),
+        (f"{APPLICATION}      valuesObject: {{resources: {{limits: {{cpu: 1}}}}}}\n", CPU, "No block"),
+    ],
+)
+def test_an_application_is_left_if_the_edit_might_not_size_the_container(text, path, reason):
+    write({"apps/web.yaml": text})
+    merge = merge_into(advised(OF_ARGO, ("web", path, "2"))[0], Path("apps"))
+    assert (merge.changed, reason in merge.left[0]) == ([], True)
+
+
+@pytest.mark.parametrize(
+    ("policy", "path", "amount", "is_edited"),
+    [(None, CPU, "50m", True), (None, LIMIT, "6Gi", True), (None, LIMIT, "2Gi", False), ("Always", CPU, "50m", False)],
+)
+def test_an_init_container_follows_unless_its_limit_would_fall(policy, path, amount, is_edited):
+    write({"apps/web.yaml": RELEASE})
+    init = {"name": "migrate", "resources": SIZE, "restartPolicy": policy}
+    web = with_field(workload("web", SIZE), (*APP[:3], "initContainers"), [init])
+    assert bool(merge_into(advised({"web": web}, ("web", path, amount))[0], Path("apps")).changed) == is_edited
+
+
+@pytest.mark.parametrize(
+    ("name", "others", "edited"),
+    [
+        ("web-repo-server", ["web-read"], ["repoServer"]),
+        ("web-read", [], ["read"]),
+        ("web-reader", [], []),
+        ("web-read-repo-server", [], []),
+        ("web-read", ["web-read-canary"], []),
+        ("web-read", ["web-repo-server", "web-cleanup"], []),
+    ],
+)
+def test_of_two_equal_blocks_the_one_in_the_name_of_the_workload_is_edited(name, others, edited):
+    values = {"read": {"resources": SIZE}, "repoServer": {"resources": SIZE}}
+    write({"apps/web.yaml": f"{RELEASE.partition('  values')[0]}  values: {json.dumps(values)}\n"})
+    rest = [workload(other, SIZE) for other in others]
+    merge_into(advised({name: workload(name, SIZE)}, (name, CPU, "50m"), others=rest)[0], Path("apps"))
+    merged = yaml.safe_load(Path("apps/web.yaml").read_text())["spec"]["values"]
+    assert [key for key in values if merged[key] != values[key]] == edited
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize("is_packed", [True, False])
+def test_a_chart_is_rendered_with_the_apis_that_it_needs(chart, is_packed):
+    advice, _ = advised(installed(), ("web", CPU, "300m"))
+    guard = '{{ if not (.Capabilities.APIVersions.Has "monitoring.coreos.com/v1") }}{{ fail "no CRD" }}{{ end }}'
+    if is_packed:
+        write({"sub/Chart.yaml": "apiVersion: v2\nname: sub\nversion: 1.0.0\n", "sub/templates/guard.yaml": guard})
+        subprocess.run(["helm", "package", "sub", "--destination=web/charts"], capture_output=True, check=True)
+    else:
+        write({"web/templates/guard.yaml": guard})
+    merge_into(advice, PROD)
+    assert yaml.safe_load(PROD.read_text()) == {"resources": {"requests": {"cpu": "300m"}}}
 
 
 def test_an_object_that_two_targets_hold_is_edited_in_neither():

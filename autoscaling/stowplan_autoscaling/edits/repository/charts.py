@@ -4,9 +4,12 @@ from __future__ import annotations
 
 import json
 import os
+import re
 import shutil
 import subprocess
-from collections.abc import Sequence
+import tarfile
+from collections.abc import Iterator, Sequence
+from contextlib import suppress
 from dataclasses import dataclass
 from functools import cache
 from hashlib import sha256
@@ -28,6 +31,7 @@ DEFAULTS_FILE: Final = "values.yaml"
 _SECONDS: Final = 60
 _LONGEST_QUOTE: Final = 300
 _SKIP_SCHEMA: Final = "--skip-schema-validation"
+_API: Final = re.compile(rb'"((?:[a-z0-9-]+\.)+[a-z]+/v[0-9][a-z0-9]*(?:/[A-Za-z0-9]+)?)"')
 _VALUES_TEMPLATE: Final = "templates/stowplan-values.yaml"
 _PRINT_VALUES: Final = 'values: {{ toJson .Values | default "{}" | quote }}\n'
 """toJson gives no text if a template has put the values into themselves."""
@@ -88,6 +92,18 @@ class Chart:
         ]
 
     def _template(self, folder: Path, drafts: Drafts, *options: str) -> bytes:
+        try:
+            return self._run_template(folder, drafts, *options)
+        except RenderError as error:
+            # The release is installed, so its cluster serves the APIs without which the chart stops. But charts ask
+            # for those of OpenShift to tell the platform, and then render other objects.
+            needs_openshift = "openshift" in error.message.lower()
+            apis = [api for api in _asked_apis(self.folder) if needs_openshift or "openshift" not in api]
+            if not apis:
+                raise
+            return self._run_template(folder, drafts, *options, *(f"--api-versions={api}" for api in apis))
+
+    def _run_template(self, folder: Path, drafts: Drafts, *options: str) -> bytes:
         command = [self._program(), "template", f"--namespace={self.namespace}", "--skip-tests", *options]
         if self.kubernetes_version:
             command.append(f"--kube-version={self.kubernetes_version}")
@@ -119,6 +135,22 @@ class Chart:
 
     def _error(self, cause: str) -> RenderError:
         return RenderError(shown_path(self.folder), "", "", f"cannot be rendered: {cause}")
+
+
+def _asked_apis(folder: Path) -> list[str]:
+    """Return the APIs that are named in templates which read .Capabilities.APIVersions."""
+    asking = (text for text in _templates_in(folder) if b"apiversions" in text.lower())
+    return sorted({api.decode() for text in asking for api in _API.findall(text)})
+
+
+def _templates_in(folder: Path) -> Iterator[bytes]:
+    """Yield the templates of a chart and of its subcharts, which may be packed."""
+    yield from (file.read_bytes() for file in folder.glob("**/templates/**/*") if file.is_file())
+    for packed in folder.glob("**/charts/*.tgz"):
+        with suppress(tarfile.TarError, EOFError), tarfile.open(packed) as archive:
+            for member in archive:
+                if member.isfile() and "/templates/" in member.name and (content := archive.extractfile(member)):
+                    yield content.read()
 
 
 def _documents(printed: bytes) -> list[Any]:

@@ -9,6 +9,7 @@ from pathlib import Path
 from msgspec.structs import replace
 
 from stowplan_autoscaling.edits.adoption import MERGED_FILE
+from stowplan_autoscaling.edits.edit import Object
 from stowplan_autoscaling.edits.fields import FieldEdit
 from stowplan_autoscaling.edits.helm_releases import HelmReleases
 from stowplan_autoscaling.edits.undo import ObjectRecord
@@ -17,10 +18,10 @@ from stowplan_autoscaling.inputs.formats.encoding import wide_encoding
 from stowplan_autoscaling.inputs.keys import Key
 from stowplan_autoscaling.spec.errors import some_of
 
-from .flux_values import FluxValues
+from .inline_values import InlineValues, with_parsed_values
 from .places import Field, Places, is_encrypted
 from .proof import differences, is_respelled, without_gone_containers
-from .rendering import Overlay, Renderer, shown_path
+from .rendering import Drafts, Overlay, Renderer, shown_path
 from .selection import Selection
 from .values import Merge, Rendered
 
@@ -37,14 +38,14 @@ class OwnFiles:
         if isinstance(renderer, Overlay):
             cleaned, removed = without_gone_containers(renderer, editable, {}, objects)
             merge.removed += removed
-        self._before = Rendered(renderer.render(cleaned) if cleaned else objects)
+        self._before = Rendered(self._render(cleaned) if cleaned else list(map(with_parsed_values, objects)))
         self._places = Places(editable, self.path if isinstance(renderer, Overlay) else None, cleaned)
-        self._flux = FluxValues(self._before, helm, self._file_with)
+        self._inline = InlineValues(self._before, helm, self._file_with)
         self._selection = Selection(self.path, self.path / MERGED_FILE, merge)
 
     def holds(self, record: ObjectRecord) -> bool:
-        """Return whether the folder defines an object, or the HelmRelease that installs it."""
-        return bool(self._before.candidates(record)) or self._flux.holds(record)
+        """Return whether the folder defines an object, or the HelmRelease or Application that installs it."""
+        return bool(self._before.candidates(record)) or self._inline.holds(record)
 
     def merged_parts(self, records: Sequence[ObjectRecord]) -> list[ObjectRecord]:
         """Return the records with only the fields that `drafts` wrote into their own objects."""
@@ -64,9 +65,9 @@ class OwnFiles:
             if found := self._before.candidates(record):
                 selection.consider_object(record, found, added)
             else:
-                self._flux.offer(record, selection)
+                self._inline.offer(record, selection)
         finders = places.written, places.added, places.patched
-        placed = selection.placed(self.renderer.render, places, finders, self._why_unplaced)
+        placed = selection.placed(self._render, places, finders, self._why_unplaced)
         drafts = places.drafts({place: selection.wanted[field].edit.new for field, place in placed.items()})
         if not placed:
             return drafts
@@ -76,7 +77,13 @@ class OwnFiles:
         ]
         return drafts | selection.accept(placed, self._before.objects)
 
+    def _render(self, drafts: Drafts) -> list[Object]:
+        return list(map(with_parsed_values, self.renderer.render(drafts)))
+
     def _why_unplaced(self, field: Field) -> str:
+        if not field.can_be_added:
+            file = self._file_with(field.key)
+            return f"Edit {shown_path(file)} by hand, or move the text in helm.values of {field.key} to valuesObject"
         if not isinstance(self.renderer, Overlay):
             file = next(self._files_of(field), self.path)
             return f"Edit {shown_path(file)} by hand, since {self._why_not_edited(file)}"
@@ -94,7 +101,7 @@ class OwnFiles:
 
     def _files_of(self, field: Field) -> Iterator[Path]:
         for file in self.renderer.files:
-            if field.rendered not in self.renderer.render({file: b""}):
+            if field.rendered not in self._render({file: b""}):
                 yield file
 
     def _file_with(self, key: Key) -> Path:
@@ -104,7 +111,7 @@ class OwnFiles:
     def _prove(self, drafts: dict[Path, bytes]) -> None:
         """Raise InputError unless the rendered difference is the wanted values and nothing else."""
         expected = self._selection.expected(self._before.objects, list(self._selection.wanted))
-        wrong = differences(expected, self.renderer.render(drafts))
+        wrong = differences(expected, self._render(drafts))
         names = [f"{key}: {edit.name}" for key, edit in wrong if not is_respelled(edit)]
         if names:
             message = f"is unchanged, since the edit would not render to the advice alone: {some_of(names)}"

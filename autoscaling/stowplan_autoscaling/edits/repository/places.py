@@ -88,8 +88,10 @@ class Patched(NamedTuple):
 class Field:
     """A field of a rendered object. Each advised value has one, which is equal only to itself."""
 
-    def __init__(self, rendered: Object, path: FieldPath) -> None:
+    def __init__(self, rendered: Object, path: FieldPath, *, can_be_added: bool = True) -> None:
         self.rendered, self.path = rendered, path
+        self.can_be_added = can_be_added
+        """False if the object has its values as a text, which a new field or a patch would replace whole."""
         self.key = written_key(rendered)
         self.value = value_at(rendered, path)
 
@@ -127,6 +129,8 @@ class Places:
 
     def added(self, field: Field) -> list[Place]:
         """Return the documents that are about a field's object, have its container, and can take the field."""
+        if not field.can_be_added:
+            return []
         names = {field.key.name, self._before_overlay(field.key).name}
         found: list[Place] = []
         for document in self._all():
@@ -150,7 +154,7 @@ class Places:
 
     def patched(self, field: Field) -> list[Place]:
         """Return the file for a new patch of a field's object, if this is an overlay."""
-        if self._kustomization is None or self._overlay is None:
+        if self._kustomization is None or self._overlay is None or not field.can_be_added:
             return []
         stem = re.sub(r"[^a-z0-9.-]+", "_", f"stowplan {field.key}".lower())[:_LONGEST_NAME]
         file, number = self._kustomization.with_name(f"{stem}.yaml"), 1

@@ -90,7 +90,7 @@ class Merge:
     releases: list[ReleaseRecord] = field(default_factory=list)
     """The Helm releases of which a target holds a workload."""
     unrendered: list[Key] = field(default_factory=list)
-    """The HelmReleases whose values were edited without their charts."""
+    """The HelmReleases and Applications whose values were edited without their charts."""
     objects: list[tuple[Object, Object]] = field(default_factory=list)
     """The objects that were edited in their own files or values, as they render before and after."""
 
