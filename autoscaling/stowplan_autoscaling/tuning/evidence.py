@@ -156,7 +156,8 @@ class Evidence:
         if self._is_window_chosen or self.rules.margin is not None or (resource == CPU and workload.hpa is not None):
             return
         length = self.use.seconds_of(container)
-        level = use.peak if workload.is_guaranteed or workload.is_batch else max(use.level, use.latest)
+        is_ceiling = workload.is_tied(container, resource) or workload.is_batch
+        level = use.peak if is_ceiling else max(use.level, use.latest)
         reason = f"with {_days(length)} of history, a cut needs more headroom than it has"
         yield Hold(
             "margin", f"{reason}. More days, or --margin, would allow one", least_for_cut(resource, level, length)
@@ -209,7 +210,8 @@ class Evidence:
                 yield Hold("page-cache", f"{reason}. Record that series, and ask again")
             return
         margins = self._for_margin(size.container, own.memory, MEMORY)
-        wanted = needed(MEMORY, own.memory, self.use.seconds, self.rules, is_ceiling=self.workload.is_guaranteed)
+        is_tied = self.workload.is_tied(size.container, MEMORY)
+        wanted = needed(MEMORY, own.memory, self.use.seconds, self.rules, is_ceiling=is_tied)
         if own.memory_with_cache > max([wanted, *(hold.amount for hold in margins)]):
             used = quantity(MEMORY, rounded(MEMORY, own.memory_with_cache))
             yield Hold("page-cache", f"it uses {used} with its page cache, and would read more from disk without it")

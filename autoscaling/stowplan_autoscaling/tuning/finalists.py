@@ -182,11 +182,11 @@ def _with_memory(subject: Subject, setting: Setting, extra: float, rules: Rules)
     if not extra or not use.level:
         return setting
     grown = replace(use, level=use.level + extra, peak=use.peak + extra)
-    request = needed(MEMORY, grown, subject.use.seconds, rules, is_ceiling=workload.is_guaranteed)
+    request = needed(MEMORY, grown, subject.use.seconds, rules, is_ceiling=workload.is_tied(main.container, MEMORY))
     if request <= main.memory.request:
         return setting
     limit = subject.sizing.repaired.sizes[0].memory.limit
-    larger = setting.with_size(main._replace(memory=workload.moved(main.memory, request)))
+    larger = setting.with_size(main._replace(memory=workload.moved(main.container, MEMORY, main.memory, request)))
     if workload.changed_read(main.container, MEMORY, main.memory, larger.sizes[0].memory):
         return None
     return larger if MEMORY in workload.free and request <= (limit or request) and workload.admits(larger) else None
@@ -204,13 +204,13 @@ def _requests(subject: Subject, pod: PodModel, rules: Rules) -> list[Setting]:
         return max(wanted, workload.floor(container, CPU).amount)
 
     def shrunk(request: int) -> Setting:
-        sizes = [main._replace(cpu=workload.moved(main.cpu, request))]
+        sizes = [main._replace(cpu=workload.moved(main.container, CPU, main.cpu, request))]
         for each, floor in zip(start.sizes[1:], floors, strict=True):
             # A sidecar keeps its share of the load, however much of it a pod gets.
             share = pod.shares.get(each.container, 0.0) / pod.main_share
             wanted = max(floor, rounded(CPU, request * share))
             is_sized = floor and each.container not in workload.injected and wanted <= 0.9 * each.cpu.request
-            sizes.append(each._replace(cpu=workload.moved(each.cpu, wanted)) if is_sized else each)
+            sizes.append(each._replace(cpu=workload.moved(each.container, CPU, each.cpu, wanted)) if is_sized else each)
         return start._replace(sizes=tuple(sizes))
 
     main, floors = start.sizes[0], [least(each.container) for each in start.sizes[1:]]

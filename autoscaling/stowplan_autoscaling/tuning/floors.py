@@ -71,9 +71,11 @@ def todays_limits(workload: Workload) -> Floors:
 
 
 def limit_floors(workload: Workload, pods: Sequence[Manifest], objection: Objection) -> Floors:
-    """Return the lowest limits of a Guaranteed pod that are known to be safe."""
+    """Return its floors with the lowest limits that are known to be safe, where those are tied to the requests."""
     floors = request_floors(workload, pods)
     for size, heap in _heaps(workload, pods):
+        if not workload.is_tied(size.container, MEMORY):
+            continue
         if heap.share:
             _raise(floors, size.container, MEMORY, Floor(size.memory.limit, "its heap would shrink with its limit"))
         if heap.soft_limit:
@@ -81,9 +83,11 @@ def limit_floors(workload: Workload, pods: Sequence[Manifest], objection: Object
             _raise(floors, size.container, MEMORY, floor)
     containers = container_specs(workload)
     for size in workload.today.sizes:
-        _raise(floors, size.container, CPU, _for_start(size, containers.get(size.container, {}), pods))
+        if workload.is_tied(size.container, CPU):
+            _raise(floors, size.container, CPU, _for_start(size, containers.get(size.container, {}), pods))
         for resource in (CPU, MEMORY):
-            _raise(floors, size.container, resource, _cleared(size, resource, objection))
+            if workload.is_tied(size.container, resource):
+                _raise(floors, size.container, resource, _cleared(size, resource, objection))
     return floors
 
 

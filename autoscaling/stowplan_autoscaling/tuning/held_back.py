@@ -7,6 +7,7 @@ from collections.abc import Iterator, Sequence
 from dataclasses import replace
 from typing import Final
 
+from .equal_limits import EQUAL_LIMIT
 from .holds import NOT_USUAL, Hold, Holds, joined
 from .result import HeldBack
 from .rules import CPU, HPA, MEMORY, Rules
@@ -62,19 +63,19 @@ def why_held(workload: Workload, found: Sequence[HeldBack]) -> str:
     """Say what is held back, with each reason once. Opportunities are left to `opportunity`."""
     settings: dict[str, list[str]] = defaultdict(list)
     for held in found:
-        if held.code != _OPPORTUNITY:
+        if held.code not in {_OPPORTUNITY, EQUAL_LIMIT}:
             settings[held.reason].append(_named(workload, held))
     return joined(*(f"{reason} (this holds back {', '.join(names)})" for reason, names in settings.items()))
 
 
 def opportunity(workload: Workload, found: Sequence[HeldBack]) -> str:
-    """Say which cuts the user may make by hand, and what they risk."""
+    """Say which cuts the user may choose, and what they risk."""
     cuts = [
         f"its working set would allow {_named(workload, held)} {quantity(MEMORY, held.from_usage)}, but {held.reason}"
         for held in found
         if held.code == _OPPORTUNITY
     ]
-    return joined(*cuts)
+    return joined(*cuts, *(held.reason for held in found if held.code == EQUAL_LIMIT))
 
 
 def _named(workload: Workload, held: HeldBack) -> str:

@@ -102,14 +102,15 @@ def sizing_of(workload: Workload, use: WorkloadUse, rules: Rules) -> Sizing:
             if not seen.level or resource not in workload.resizable:
                 continue
             before: Amount = getattr(today, resource)
-            wanted = _wanted(workload, resource, before, seen, use.seconds, rules)
+            is_tied = workload.is_tied(today.container, resource)
+            wanted = _wanted(workload, today, resource, seen, use.seconds, rules)
             proven = _proven(workload, today.container, resource, seen)
-            enough = _wanted(workload, resource, before, proven, use.seconds, rules) if proven.level else 0
-            after, fault = _repair(workload, resource, before, proven, enough)
+            enough = _wanted(workload, today, resource, proven, use.seconds, rules) if proven.level else 0
+            after, fault = _repair(workload, resource, before, proven, enough, is_tied=is_tied)
             if today.container in workload.holds.raises:
                 after, fault = before, ""
             if earlier := workload.holds.before_harm.get((today.container, resource)):
-                after = _restored(workload, resource, after, earlier)
+                after = _restored(workload, resource, after, earlier, is_tied=is_tied)
                 fault = fault or _harm_after_cut(resource, seen)
                 fault += f". It had {_shown(resource, earlier, before)} before a cut"
             if not fault:
@@ -118,7 +119,7 @@ def sizing_of(workload: Workload, use: WorkloadUse, rules: Rules) -> Sizing:
                 continue
             fault = f"container {today.container} {fault}" if len(workload.today.sizes) > 1 else f"it {fault}"
             read = workload.changed_read(today.container, resource, before, after)
-            if read and after.limit != before.limit and not workload.is_guaranteed:
+            if read and after.limit != before.limit and not is_tied:
                 # The higher limit alone ends the kills or the throttling.
                 after = after._replace(request=before.request)
                 read = workload.changed_read(today.container, resource, before, after)
@@ -141,9 +142,10 @@ def _proven(workload: Workload, container: str, resource: str, use: ResourceUse)
     return use.current if use.current and (container, resource) in workload.holds.unproven else use
 
 
-def _wanted(workload: Workload, resource: str, today: Amount, use: ResourceUse, length: float, rules: Rules) -> int:
-    amount = needed(resource, use, length, rules, is_ceiling=workload.is_guaranteed or workload.is_batch)
-    return _in_whole_cores(workload, resource, today, amount)
+def _wanted(workload: Workload, today: Size, resource: str, use: ResourceUse, length: float, rules: Rules) -> int:
+    is_ceiling = workload.is_tied(today.container, resource) or workload.is_batch
+    amount = needed(resource, use, length, rules, is_ceiling=is_ceiling)
+    return _in_whole_cores(workload, resource, today.of_resource(resource), amount)
 
 
 def _in_whole_cores(workload: Workload, resource: str, today: Amount, amount: int) -> int:
@@ -152,7 +154,9 @@ def _in_whole_cores(workload: Workload, resource: str, today: Amount, amount: in
     return math.ceil(amount / 1000) * 1000 if is_pinned else amount
 
 
-def _repair(workload: Workload, resource: str, today: Amount, use: ResourceUse, wanted: int) -> tuple[Amount, str]:
+def _repair(
+    workload: Workload, resource: str, today: Amount, use: ResourceUse, wanted: int, *, is_tied: bool
+) -> tuple[Amount, str]:
     """Return the raised amount and the fault that it repairs, which is empty if there is none.
 
     The amount is today's if the fault cannot be repaired.
@@ -166,7 +170,7 @@ def _repair(workload: Workload, resource: str, today: Amount, use: ResourceUse, 
             fault = f"was throttled at its limit {use.strain:.0%} of the time"
         else:
             fault = f"was OOM-killed {use.strain:.0f} time{'s' * (use.strain > 1)}. A leak would only take longer"
-        if workload.is_guaranteed:
+        if is_tied:
             return Amount(limit, limit) if may_raise else today, fault
         return Amount(request, limit), fault
     # A limit that did no harm stays: a page cache fills whatever it is given.
@@ -182,13 +186,13 @@ def _may_raise(workload: Workload, resource: str) -> bool:
     return resource in workload.free and not (resource == CPU and workload.hpa is not None)
 
 
-def _restored(workload: Workload, resource: str, repaired: Amount, earlier: Amount) -> Amount:
+def _restored(workload: Workload, resource: str, repaired: Amount, earlier: Amount, *, is_tied: bool) -> Amount:
     """Return a repair that is at least the earlier amount, as far as the request may be raised."""
     limit = max(repaired.limit, earlier.limit) if repaired.limit else 0
     if not _may_raise(workload, resource):
-        return repaired if workload.is_guaranteed else Amount(repaired.request, limit)
+        return repaired if is_tied else Amount(repaired.request, limit)
     request = max(repaired.request, earlier.request)
-    if workload.is_guaranteed:
+    if is_tied:
         request = max(request, limit)
     return Amount(request, max(limit, request) if limit else 0)
 
@@ -212,7 +216,9 @@ def _shrunk(workload: Workload, setting: Setting, container: str, resource: str,
     today: Amount = getattr(next(each for each in setting.sizes if each.container == container), resource)
     wanted = _in_whole_cores(workload, resource, today, max(wanted, workload.floor(container, resource).amount))
     while wanted <= (1 - _GAIN) * today.request:
-        if workload.admits(smaller := _with(setting, container, resource, workload.moved(today, wanted))):
+        if workload.admits(
+            smaller := _with(setting, container, resource, workload.moved(container, resource, today, wanted))
+        ):
             return smaller
         wanted = rounded(resource, 1.01 * wanted)
     return setting

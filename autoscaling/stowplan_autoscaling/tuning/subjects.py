@@ -28,6 +28,7 @@ from stowplan_autoscaling.results.backtest import Backtest
 from stowplan_autoscaling.spec.gaps import NODES, applies
 from stowplan_autoscaling.text.terms import Term
 
+from .equal_limits import without_lower_limits
 from .evidence import Evidence
 from .figures import Demanded, Samples, lowest_request
 from .finalists import Subject
@@ -35,6 +36,7 @@ from .floors import growth_floors, limit_floors, request_floors, todays_limits
 from .held_back import held_back, opportunity, why_held
 from .holds import joined
 from .queues import misses_wait
+from .result import HeldBack
 from .rules import CPU, HPA, MEMORY, Rules
 from .run_use import use_of, with_incidents
 from .settings import Floor
@@ -221,14 +223,18 @@ def _subject(
         workload = replace(workload, held=workload.held | {CPU, HPA})
     workload = replace(workload, floors=growth_floors(workload, use))
     workload, choice = replace(workload, floors=request_floors(workload, pods)), ""
-    if workload.is_guaranteed:
+    held_by_limits: list[HeldBack] = []
+    if workload.has_tied_limits:
         limits = limit_floors(workload, pods, partial(_objection, days, workload.name))
-        if not rules.lower_limits:
+        if rules.lower_limits:
+            workload = replace(workload, floors=limits)
+        elif workload.is_guaranteed:
             choice = guaranteed_choice(workload, limits, use, float(samples.pods.mean()), rules)
-            limits = todays_limits(workload)
-        workload = replace(workload, floors=limits)
+            workload = replace(workload, floors=todays_limits(workload))
+        else:
+            workload, held_by_limits = without_lower_limits(workload, limits, use, rules)
     sizing = sizing_of(workload, use, rules)
-    held = tuple(held_back(workload, use, sizing, rules))
+    held = (*held_back(workload, use, sizing, rules), *held_by_limits)
     choice = joined(choice, opportunity(workload, held))
     if workload.today.sizes[0].container not in workload.holds.raises:
         if wanted and use.current_peak_cores is not None:

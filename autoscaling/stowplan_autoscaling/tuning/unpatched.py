@@ -8,6 +8,7 @@ from dataclasses import replace
 from stowplan_autoscaling.text.terms import Term
 
 from .changes import change_of
+from .equal_limits import without_lower_limits
 from .evidence import Evidence
 from .figures import GIB
 from .finalists import is_worthwhile
@@ -27,7 +28,7 @@ def guaranteed_choice(workload: Workload, limits: Floors, use: WorkloadUse, pods
 
     `workload` has the floors of its requests, `limits` are those of its limits, and `pods` is its mean number of pods.
     """
-    burstable = sizing_of(replace(workload, is_guaranteed=False), use, rules)
+    burstable = sizing_of(replace(workload, is_guaranteed=False, equal_memory=frozenset()), use, rules)
     if not is_worthwhile(burstable):
         return ""
     lowered = sizing_of(replace(workload, floors=limits), use, rules)
@@ -61,12 +62,13 @@ def operator_notes(inventory: Inventory, lookback: Lookback | None, rules: Rules
             lookback=lookback, rules=rules,
         )  # fmt: skip
         limited = replace(workload, floors=floors, injected=frozenset(SIDECAR_ANNOTATIONS), holds=evidence.holds())
+        limited, held = without_lower_limits(limited, None, use, rules)
         sizing = sizing_of(limited, use, rules)
         clauses = [*sizing.faults, *sizing.unrepaired]
         if edits := _edits(workload, workload.today, sizing.sized):
             pods = "its pods" if owner == workload.name else workload.name
             clauses.append(f"in this resource, set {edits} for {pods} (sized from usage, not simulated)")
-        held = list(held_back(limited, use, sizing, rules))
+        held += held_back(limited, use, sizing, rules)
         clauses += [*sizing.by_hand, *filter(None, (why_held(workload, held), opportunity(workload, held)))]
         if clauses:
             yield Note(subject=owner, reason=joined(*clauses))

@@ -68,6 +68,8 @@ class Workload:
     resizable: frozenset[str]
     pod: Pod
     is_guaranteed: bool = False
+    equal_memory: frozenset[str] = frozenset()
+    """The containers whose memory request is written as equal to their limit."""
     injected: frozenset[str] = frozenset()
     limit_ranges: Sequence[LimitRange] = ()
     task: Task | None = None
@@ -100,12 +102,21 @@ class Workload:
         if (hold := self.holds.cuts.get((container, resource))) and hold.amount > floor.amount:
             floor = Floor(hold.amount)
         today: Amount = getattr(next(size for size in self.today.sizes if size.container == container), resource)
-        read = self.changed_read(container, resource, today, self.moved(today, 1))
+        read = self.changed_read(container, resource, today, self.moved(container, resource, today, 1))
         return Floor(today.request, read.text) if read and floor.amount < today.request else floor
 
-    def moved(self, today: Amount, request: int) -> Amount:
-        """Return an amount with another request. The limit of a Guaranteed pod moves along."""
-        return Amount(request, request if self.is_guaranteed else today.limit)
+    @property
+    def has_tied_limits(self) -> bool:
+        """Whether some request can only move together with its limit."""
+        return self.is_guaranteed or bool(self.equal_memory)
+
+    def is_tied(self, container: str, resource: str) -> bool:
+        """Return whether a request has to stay equal to its limit."""
+        return self.is_guaranteed or (resource == MEMORY and container in self.equal_memory)
+
+    def moved(self, container: str, resource: str, today: Amount, request: int) -> Amount:
+        """Return an amount with another request. A limit that is tied to it moves along."""
+        return Amount(request, request if self.is_tied(container, resource) else today.limit)
 
     def changed_read(self, container: str, resource: str, before: Amount, after: Amount) -> ResourceRead | None:
         """Return a reference that gets another value with the new amount. A runtime may follow its limit upward."""
@@ -244,6 +255,7 @@ class Inventory:
             resizable=resizable,
             pod=typed[0],
             is_guaranteed=qos_class(typed[0]) is QosClass.GUARANTEED,
+            equal_memory=_equal_memory(self._owners.objects.get(name, pods[0])),
             limit_ranges=self._limit_ranges[pods[0].namespace],
             reads=_reads(pods),
         )
@@ -317,6 +329,7 @@ class Inventory:
                 resizable=frozenset(resizable),
                 pod=pod,
                 is_guaranteed=qos_class(pod) is QosClass.GUARANTEED,
+                equal_memory=_equal_memory(own),
                 injected=frozenset(containers.keys() - running_containers(_pod(own)).keys()),
                 limit_ranges=self._limit_ranges[running.namespace],
                 task=self._tasks.get(name),
@@ -367,6 +380,12 @@ class Inventory:
                 spare = max(100 - int(least[:-1]), 1) if least.endswith("%") else 0
                 fewest = max(fewest, -(-100 // spare) if spare else int(least) + 1)
         return fewest
+
+
+def _equal_memory(manifest: Manifest) -> frozenset[str]:
+    """Return the containers that state a memory request equal to their limit. A defaulted request does not count."""
+    sizes = map(Size.of, running_containers(_pod(manifest)).values())
+    return frozenset(size.container for size in sizes if size.memory.request == size.memory.limit > 0)
 
 
 def _reads(manifests: Sequence[Manifest]) -> list[ResourceRead]:

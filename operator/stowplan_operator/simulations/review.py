@@ -19,6 +19,7 @@ from stowplan_autoscaling.loading.load import parse_simulation
 from stowplan_autoscaling.results.allocation import BillSplit
 from stowplan_autoscaling.text.durations import seconds
 from stowplan_autoscaling.tuning import Budget, Rules, TuningReport
+from stowplan_autoscaling.tuning.equal_limits import held_cut_lines
 from stowplan_autoscaling.tuning.result import ChangeReport
 from stowplan_operator.planning.question import DEFAULT_LOOKBACK, Answer, TuningAnswer, TuningOptions
 from stowplan_operator.planning.simulation_sources import document_of
@@ -95,7 +96,9 @@ def review_outcome(answer: TuningAnswer) -> Outcome:
         # The comparison has only the unchanged cluster, so its choice says nothing about the advice.
         recommended="",
         verdict="" if outcome.verdict == NO_LIMITS else outcome.verdict,
-        warnings=list(filter(None, [*cuts, tuning.notice, *outcome.warnings, *tuning.caveats])),
+        warnings=list(
+            filter(None, [*cuts, tuning.notice, *held_cut_lines(tuning), *outcome.warnings, *tuning.caveats])
+        ),
         summary=summary,
         series=msgspec.json.encode(series),
     )

@@ -6,6 +6,7 @@ import pytest
 from stowplan_autoscaling.fitting.directory import write_files
 from stowplan_autoscaling.tuning import Rules
 from stowplan_autoscaling.tuning.component import component_of
+from stowplan_autoscaling.tuning.equal_limits import held_cut_lines
 from stowplan_autoscaling.tuning.settings import quantity
 from stowplan_autoscaling.tuning.sizing import needed
 from stowplan_autoscaling.tuning.usage import DAY, ContainerUse, Lookback, ResourceUse, WorkloadUse, cpu_use, memory_use
@@ -57,6 +58,7 @@ def cluster():
         deployment("pinned", "4", limits={"cpu": "4", "memory": "1Gi"}),
         deployment("leaky", "250m", "512Mi", limits={"memory": "512Mi"}),
         deployment("cache", "250m", "256Mi", limits={"memory": "512Mi"}),
+        deployment("equal", "1500m", limits={"memory": "1Gi"}),
         deployment("doubtful", "2"),
         {
             "apiVersion": "batch/v1",
@@ -68,7 +70,7 @@ def cluster():
     sidecars = [{"name": "logs", "share": "0.1", "memory": "50Mi"}, {"name": "proxy", "share": "0.2", "memory": "50Mi"}]
     demand = [
         usage("meshed", 1, sidecars=sidecars),
-        *(usage(name, 0.4) for name in ("guaranteed", "pinned", "doubtful")),
+        *(usage(name, 0.4) for name in ("guaranteed", "pinned", "equal", "doubtful")),
         *(usage(name, 0.4, memory="500Mi") for name in ("leaky", "cache")),
     ]
     recording = {
@@ -98,7 +100,8 @@ def applied(tmp_path_factory):
     [
         ("guaranteed", sized("1500m", "1Gi", cpu="1500m", memory="1Gi")),
         ("pinned", sized("4", "1Gi", cpu="4", memory="1Gi")),
-        ("leaky", sized("250m", "576Mi", memory="768Mi")),
+        ("leaky", sized("250m", "768Mi", memory="768Mi")),
+        ("equal", sized("250m", "1Gi", memory="1Gi")),
         ("cache", sized("250m", "512Mi", memory="512Mi")),
         ("doubtful", sized("2", "1Gi")),
         ("report", sized("650m", "1040Mi")),
@@ -129,6 +132,22 @@ def test_the_answer_names_the_oom_kills_and_what_coverage_doubts(applied):
 def test_a_guaranteed_pod_has_its_choices_named(applied):
     choice = next(each.reason for each in applied[0].opportunities if "guaranteed" in each.subject)
     assert "(cpu 1500m -> 250m, memory 1Gi -> 240Mi) would free 2.50 cores and 1.53 GiB" in choice
+
+
+def test_the_cut_that_an_equal_memory_limit_holds_back_is_named_with_the_option(applied):
+    choice = next(note.reason for note in applied[0].opportunities if "equal" in note.subject)
+    assert "both stay at 1Gi. Its usage would allow 272Mi. --lower-limits cannot lower them yet" in choice
+    assert list(held_cut_lines(applied[0])) == [f"Deployment shop/equal: {choice}."]
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize(("lower_limits", "memory"), [(True, 480), (False, 1024)])
+def test_a_memory_request_falls_only_together_with_its_equal_limit(tmp_path, lower_limits, memory):
+    worst = {"containers": [{"name": "app", "peakMemory": "200Mi", "highWaterMark": "384Mi"}]}
+    document = simulation([deployment("web", "3", limits={"memory": "1Gi"})], [usage("web", 0.4, worstPod=worst)])
+    search = searched(tmp_path, document, trials=0, lower_limits=lower_limits)
+    assert search.confirmed.advice.settings["Deployment shop/web"].sizes == (("app", (250, 0), (memory * MI,) * 2),)
+    assert ("would lower both to 480Mi" in search.subjects["Deployment shop/web"].choice) != lower_limits
 
 
 @pytest.mark.slow

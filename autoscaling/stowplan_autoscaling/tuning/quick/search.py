@@ -155,7 +155,7 @@ class QuickSearch:
         self.left_out |= checks.left_out
 
     def _needs_run(self, workload: Workload) -> bool:
-        if not self._is_recorded(workload) or (workload.is_guaranteed and self.rules.lower_limits):
+        if not self._is_recorded(workload) or (workload.has_tied_limits and self.rules.lower_limits):
             return True
         subject = self._recorded.get(workload.name)
         return workload.scaler is not None and not (subject is not None and subject.is_held_back)

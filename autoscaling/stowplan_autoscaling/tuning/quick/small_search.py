@@ -71,7 +71,7 @@ class SmallSearch(Search):
         if name not in advice.settings or not (subject := self.subjects[name]).is_searched(advice.settings[name]):
             return False
         is_recorded = all(entry.usage is not None for entry in subject.workload.demand)
-        may_get_lower_limits = subject.workload.is_guaranteed and self.rules.lower_limits
+        may_get_lower_limits = subject.workload.has_tied_limits and self.rules.lower_limits
         return is_recorded and not may_get_lower_limits and not subject.sizing.faults
 
     def _knobs(self, *, are_advised: bool) -> list[Knob]:
