@@ -16,6 +16,12 @@ inputs:
   quick:
     description: With true, only the workloads that the change can reach run, unless the rest of the cluster matters, as for --quick.
     default: "false"
+  quiet:
+    description: With true, a change that passes and leaves capacity alone gets the job summary, and only updates a comment that exists.
+    default: "false"
+  accept-label:
+    description: A label that takes not-evaluated out of fail-on for its pull request. Run the workflow on labeled and unlabeled too.
+    default: ""
   args:
     description: More arguments of stowplan plan, one per line, as in --history=48h.
     default: ""
@@ -58,6 +64,8 @@ runs:
       FAIL_ON: ${{ inputs.fail-on }}
       MAX_COST_INCREASE: ${{ inputs.max-cost-increase }}
       QUICK: ${{ inputs.quick }}
+      QUIET: ${{ inputs.quiet }}
+      ACCEPT_LABEL: ${{ inputs.accept-label }}
       ARGS: ${{ inputs.args }}
       NAME: ${{ inputs.name }}
       RESULTS: ${{ inputs.results }}

@@ -8,6 +8,37 @@ if [[ ! $NAME =~ ^[A-Za-z0-9._-]+$ ]]; then
   exit 2
 fi
 
+# Succeeds if the input $1 is true. $2 is its value.
+is_true() {
+  case $2 in
+    true | True | TRUE) return 0 ;;
+    false | False | FALSE) return 1 ;;
+    *)
+      echo "::error::$1 must be true or false"
+      exit 2
+      ;;
+  esac
+}
+
+label=${ACCEPT_LABEL:-}
+is_quiet=false
+if is_true quiet "${QUIET:-false}"; then is_quiet=true; fi
+if [[ $is_quiet == true || -n $label ]] && ! command -v jq >/dev/null; then
+  echo "::error::quiet and accept-label need jq on the runner"
+  exit 2
+fi
+
+# GitHub ignores the case of labels.
+has_label() {
+  jq -e --arg wanted "$label" 'any(.pull_request.labels[]?; (.name | ascii_downcase) == ($wanted | ascii_downcase))' \
+    "$GITHUB_EVENT_PATH" >/dev/null
+}
+is_accepted=false
+if [[ -n $label && -n $PULL_REQUEST ]] && has_label; then
+  is_accepted=true
+  FAIL_ON=$(tr , '\n' <<<"$FAIL_ON" | sed -E '/^[[:space:]]*not[- ]evaluated[[:space:]]*$/d')
+fi
+
 arguments=()
 # Adds each non-empty line of $2 as one argument, after the prefix $1.
 add_lines() {
@@ -24,14 +55,7 @@ fi
 add_lines --base= "$BASE"
 add_lines --fail-on= "$FAIL_ON"
 add_lines --max-cost-increase= "${MAX_COST_INCREASE:-}"
-case ${QUICK:-false} in
-  true | True | TRUE) arguments+=(--quick) ;;
-  false | False | FALSE) ;;
-  *)
-    echo "::error::quick must be true or false"
-    exit 2
-    ;;
-esac
+if is_true quick "${QUICK:-false}"; then arguments+=(--quick); fi
 add_lines "" "$ARGS"
 
 # Without GH_HOST, gh would send the token to github.com.
@@ -47,7 +71,41 @@ fi
 folder=$(mktemp -d "$RUNNER_TEMP/stowplan-$NAME.XXXXXX")
 results=${RESULTS:-$folder/results}
 code=0
-"$STOWPLAN" plan "${arguments[@]}" --results="$results" --output markdown 2>&1 >"$folder/answer.md" | tee "$folder/log" >&2 || code=$?
+"$STOWPLAN" plan "${arguments[@]}" --results="$results" --output markdown >"$folder/answer.md" || code=$?
+
+# Succeeds if the jq condition $1 holds for the stored answer.
+answer_has() {
+  jq -e "$1" "$results/comparison.json" &>/dev/null
+}
+
+# Indents its input as a code block, in which Markdown, HTML and mentions stay text.
+as_text() {
+  echo
+  tr -d '\r' | sed 's/^/    /'
+  echo
+}
+
+# Says what the label has accepted, or that it would let the change pass.
+label_note() {
+  local gaps='[.coverage.gaps[]? | select(.candidates | length > 0) | .reason]'
+  if [[ $is_accepted == true ]] && answer_has "$gaps | length > 0"; then
+    echo '**Accepted without evaluation:**'
+    # A comment has at most 65,536 characters.
+    jq -r "$gaps"' | (.[:20][] | .[:500]), (select(length > 20) | "and \(length - 20) more")' \
+      "$results/comparison.json" | as_text
+    echo 'This label accepts that, also for later pushes, until someone removes it:'
+    as_text <<<"$label"
+  elif [[ -n $label && -n $PULL_REQUEST ]] && answer_has '.failedGate.conditions == ["not-evaluated"]'; then
+    echo 'A reviewer who has checked what was not evaluated can accept it, by adding this label to the pull request:'
+    as_text <<<"$label"
+  fi
+}
+
+has_nothing_to_say() {
+  ((code == 0)) && answer_has '
+    all(.candidates[] | select(.isBaseline | not); .outcome.word == "No harm found")
+    and all(.review | .diff[]?, .diffs[]?[]; .bearing == "none" or .bearing == "release")'
+}
 
 marker="<!-- stowplan:$NAME -->"
 run="$GITHUB_SERVER_URL/$GITHUB_REPOSITORY/actions/runs/$GITHUB_RUN_ID"
@@ -58,7 +116,8 @@ run="$GITHUB_SERVER_URL/$GITHUB_REPOSITORY/actions/runs/$GITHUB_RUN_ID"
     if [[ $link == Report ]]; then echo upload=true >>"$GITHUB_OUTPUT"; fi
     cat "$folder/answer.md"
     echo
-    if ((code == 3)) && grep -q 'gate failed: .*(--max-cost-increase)' "$folder/log"; then
+    label_note
+    if ((code == 3)) && answer_has '.failedGate.costObjections | length > 0'; then
       printf '**This fails the check:** the rise in cost is not within max-cost-increase. '
     elif ((code == 3)); then
       printf '**This fails the check.** '
@@ -82,7 +141,7 @@ comment() {
     --jq ".[] | select($author and (.body | startswith(\"$marker\"))) | .id") || return
   if [[ -n $ids ]]; then
     gh api --silent --method PATCH "$issues/comments/${ids%%$'\n'*}" --field "body=@$folder/comment.md"
-  else
+  elif [[ $is_quiet == false ]] || ! has_nothing_to_say; then
     gh api --silent --method POST "$issues/$PULL_REQUEST/comments" --field "body=@$folder/comment.md"
   fi
 }

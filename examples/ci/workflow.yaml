@@ -6,6 +6,7 @@ on:
   - cron: "17 3 * * *"
   workflow_dispatch:
   pull_request:
+    types: [opened, synchronize, reopened, labeled, unlabeled]
 permissions:
   contents: read
 jobs:
@@ -33,6 +34,9 @@ jobs:
   check:
     if: github.event_name == 'pull_request'
     runs-on: ubuntu-24.04
+    concurrency: # A run from before a label or a push must not write the comment last.
+      group: stowplan-${{ github.event.pull_request.number }}
+      cancel-in-progress: true
     permissions:
       contents: read
       pull-requests: write
@@ -60,6 +64,8 @@ jobs:
         base: old.yaml
         files: new.yaml
         fail-on: harm,not-evaluated
+        accept-label: capacity-reviewed
+        quiet: true
         quick: true
         results: stowplan-plan
         args: --snapshot=day.stowplan

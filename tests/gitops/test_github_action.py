@@ -10,6 +10,7 @@ import pytest
 import yaml
 
 from support.programs import program
+from support.pull_requests import workload
 
 GH = """
 import json, os, subprocess, sys
@@ -55,14 +56,16 @@ def action(repository, tmp_path):
         (tmp_path / name).write_text(text)
     (tmp_path / "gh").chmod(0o755)
 
-    def run(server="git.example", stowplan=None, **inputs):
+    def run(server="git.example", stowplan=None, labels=(), **inputs):
+        event = {"pull_request": {"labels": [{"name": name} for name in labels]}}
+        (tmp_path / "EVENT_PATH").write_text(json.dumps(event))
         given = {name: each.get("default") for name, each in definition["inputs"].items()}
         given |= {"token": "t", "args": "--snapshot=cluster.yaml\n--seeds=1\n--jobs=1\n--no-report\n", **inputs}
         values = {f"${{{{ inputs.{name} }}}}": value for name, value in given.items()}
         environment = {
             **os.environ,
             **{name: values.get(text, "") for name, text in step["env"].items()},
-            **{f"GITHUB_{name}": str(tmp_path / name) for name in ("OUTPUT", "STEP_SUMMARY")},
+            **{f"GITHUB_{name}": str(tmp_path / name) for name in ("OUTPUT", "STEP_SUMMARY", "EVENT_PATH")},
             "GITHUB_ACTION_PATH": str(folder),
             "GITHUB_SERVER_URL": f"https://{server}",
             "GITHUB_REPOSITORY": "o/r",
@@ -72,7 +75,7 @@ def action(repository, tmp_path):
             "STOWPLAN": str(stowplan or Path(sys.executable).with_name("stowplan")),
             "COMMENTS": str(tmp_path / "comments.json"),
             "JQ": program("jq"),
-            "PATH": f"{tmp_path}{os.pathsep}{os.environ['PATH']}",
+            "PATH": os.pathsep.join([str(tmp_path), str(Path(program("jq")).parent), os.environ["PATH"]]),
         }
         command = ["bash", "-c", step["run"]]
         done = subprocess.run(command, cwd=tmp_path, env=environment, capture_output=True, text=True, check=False)
@@ -106,8 +109,59 @@ def test_one_comment_follows_the_pull_request_and_the_exit_code_is_the_plan_s(ac
     assert "occurs twice" in comment
 
 
+LABEL = '`ok` "$(touch ran)" <b>@team %s'
+
+
+@pytest.fixture
+def push(action, tmp_path):
+    """Return a function that runs the action on a pull request, as the example workflow does."""
+
+    def run(*, has_gap=False, labels=(), **edit):
+        (tmp_path / "cluster.yaml").write_text(f"{CLUSTER}---\n{json.dumps(workload())}")
+        (tmp_path / "old.yaml").write_text(f"---\n{CHART % 6}\n---\n{json.dumps(workload())}")
+        (tmp_path / "new.yaml").write_text(
+            f"---\n{CHART % (40 if has_gap else 6)}\n---\n{json.dumps(workload(**edit))}"
+        )
+        inputs = {"fail-on": "harm, not-evaluated", "accept-label": LABEL, "quiet": "true"}
+        done, comments = action(files="new.yaml", base="old.yaml", labels=labels, **inputs)
+        return done.returncode, comments
+
+    return run
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize(("cpu", "has_gap", "code"), [("64", True, 3), ("1", True, 0), ("64", False, 3)])
+def test_the_label_accepts_a_gap_and_no_harm(push, cpu, has_gap, code):
+    returned, (comment,) = push(cpu=cpu, has_gap=has_gap, labels=["bug", LABEL.upper()])
+    assert (returned, "fails the check" in comment) == (code, code == 3)
+    assert ("HelmRelease db" in comment.partition("Accepted without evaluation")[2]) == has_gap
+
+
+@pytest.mark.slow
+def test_a_harmless_push_only_updates_the_comment_of_a_blocked_one(push, tmp_path):
+    assert push(image="app:2") == (0, [])
+    assert "No harm found" in (tmp_path / "STEP_SUMMARY").read_text()
+    code, (comment,) = push(has_gap=True, labels=["ok"])
+    assert (code, f"pull request:\n\n    {LABEL}\n\n" in comment, (tmp_path / "ran").exists()) == (3, True, False)
+    code, (comment,) = push(image="app:2")
+    assert (code, "No harm found" in comment, "fails the check" in comment) == (0, True, False)
+
+
+@pytest.mark.parametrize(("word", "bearing"), [("No harm found", "capacity"), ("Caution", "release")])
+def test_a_quiet_action_comments_on_capacity_and_on_a_caution(action, tmp_path, word, bearing):
+    stored = {"candidates": [{"outcome": {"word": word}}], "review": {"diffs": {"proposed": [{"bearing": bearing}]}}}
+    (tmp_path / "comparison.json").write_text(json.dumps(stored))
+    assert len(action(stowplan="true", files="new.yaml", results=".", quiet="true")[1]) == 1
+
+
 @pytest.mark.parametrize(
-    "inputs", [{"files": " \n"}, {"files": "new one.yaml", "name": 'a"b'}, {"files": "new one.yaml", "quick": "yes"}]
+    "inputs",
+    [
+        {"files": " \n"},
+        {"files": "new one.yaml", "name": 'a"b'},
+        {"files": "new one.yaml", "quick": "yes"},
+        {"files": "new one.yaml", "quiet": "yes"},
+    ],
 )
 def test_unusable_inputs_fail_before_anything_runs(action, inputs):
     done, comments = action(**inputs)
@@ -126,9 +180,12 @@ def test_quick_is_passed_on_only_if_it_is_set(action, tmp_path, inputs, is_quick
 @pytest.mark.parametrize(("server", "uploads"), [("github.com", True), ("a.ghe.com", True), ("git.example", False)])
 def test_the_cost_limit_is_passed_on_and_the_comment_goes_to_the_workflow_s_server(action, tmp_path, server, uploads):
     echo = tmp_path / "echo"
-    echo.write_text('#!/bin/sh\necho "$@"; echo "stowplan: gate failed: x (--max-cost-increase)" >&2; exit 3')
+    echo.write_text('#!/bin/sh\necho "$@"; exit 3')
+    (tmp_path / "comparison.json").write_text('{"failedGate": {"costObjections": [{"text": "costs 9% more"}]}}')
     echo.chmod(0o755)
-    done, (comment,) = action(server, echo, files="new.yaml", **{"fail-on": "harm", "max-cost-increase": "5%"})
+    done, (comment,) = action(
+        server, echo, files="new.yaml", results=".", **{"fail-on": "harm", "max-cost-increase": "5%"}
+    )
     assert done.returncode == 3
     assert "--fail-on=harm --max-cost-increase=5% " in comment
     assert "not within max-cost-increase" in comment
