@@ -52,7 +52,6 @@ from .autoscalers.metrics_engine import MetricsEngine
 from .autoscalers.new_nodes import NewNodes
 from .autoscalers.node_autoscalers import make_loop, nodes_kept_until
 from .autoscalers.operators import Operators
-from .autoscalers.pod_autoscalers import KIND as HPA
 from .autoscalers.pod_autoscalers import Autoscalers
 from .autoscalers.scaled_pods import ScaledPods
 from .broken_pods import NEVER_READY, BrokenPods
@@ -355,7 +354,7 @@ class Assembly:
             add_initial_nodes(self.world.simulation, self.provider)
         if self.storage is not None:
             self.storage.create_objects()
-        create_objects(self.world, without=() if has_settled else (HPA,))
+        create_objects(self.world)
         enforce_quotas(self.world, self.admission.usages)
         if self.storage is not None:
             self.storage.start()
@@ -386,8 +385,8 @@ class Assembly:
         self.stores.devices.new_nodes = devices.models
 
     def _begin_settled(self) -> None:
-        """Create the HPAs and begin the run. Before the demand starts, autoscalers have nothing to measure."""
-        create_objects(self.world, only=(HPA,))
+        """Create the HPAs and new Jobs, and begin the run. Before that, autoscalers have nothing to measure."""
+        create_objects(self.world, after_settling=True)
         self._begin()
 
     def _begin(self) -> None:

@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-from collections.abc import Collection
 from typing import TYPE_CHECKING, Any, Final
 
 from msgspec.structs import replace
@@ -40,20 +39,20 @@ _FIRST: Final = ("Namespace", "PriorityClass", "Node", "DeviceClass", "ResourceS
 _TIMES: Final = ("created", "scheduled", "started", "ready_since")
 
 
-def create_objects(world: World, *, only: Collection[str] = (), without: Collection[str] = ()) -> None:
-    """Create the objects and their namespaces, except KEDA's objects. `only` and `without` filter by kind.
+def create_objects(world: World, *, after_settling: bool = False) -> None:
+    """Create the objects and their namespaces, except KEDA's objects. Some are only created `after_settling`.
 
     An object that the API server rejects causes an event, as it would cause a message from `kubectl apply`.
     """
     for namespace in _namespaces(world.simulation.objects):
         if world.server.find("Namespace", namespace) is None:
             world.server.create("Namespace", Namespace(metadata=ObjectMeta(name=namespace)))
-    restarted = set() if only else restarted_pods(world)
+    restarted = set() if after_settling else restarted_pods(world)
     chosen = [
         manifest
         for manifest in sorted(world.simulation.objects, key=_order)
-        if manifest.kind not in {*STORAGE_KINDS, "ScaledObject", "ScaledJob", *without}
-        and (not only or manifest.kind in only)
+        if manifest.kind not in {*STORAGE_KINDS, "ScaledObject", "ScaledJob"}
+        and _waits_for_window(manifest, world) == after_settling
         if not world.simulation.is_machine(manifest) and manifest.described not in restarted
     ]
     objects = _in_the_past([_object(manifest) for manifest in chosen], world.kernel.now)
@@ -64,10 +63,18 @@ def create_objects(world: World, *, only: Collection[str] = (), without: Collect
             world.event("FailedCreate", manifest.described, str(failure), kind="Warning")
 
 
+def _waits_for_window(manifest: Manifest, world: World) -> bool:
+    """Return whether an object is created once the cluster has settled. A new Job could otherwise end unseen."""
+    is_new_job = manifest.kind == "Job" and not manifest.dumped and world.spec.recording is not None
+    return bool(world.spec.settle) and (manifest.kind == HPA or is_new_job)
+
+
 def enforce_quotas(world: World, usages: PodUsages) -> None:
     """Give the dumped quotas their status. Without one, they would admit every pod until their controller has run."""
     quotas = [
-        world.server.find("ResourceQuota", found.key) for found in world.simulation.of("ResourceQuota") if found.dumped
+        world.server.find("ResourceQuota", found.key)
+        for found in world.simulation.of("ResourceQuota")
+        if found.dumped or found.is_from_base
     ]
     namespaces = {quota.metadata.namespace: NamespaceUsage() for quota in quotas if quota is not None}
     for key, pod in world.server.all("Pod").items():
@@ -108,7 +115,7 @@ def scaled_resources(world: World) -> list[str]:
 def _order(manifest: Manifest) -> tuple[int, int]:
     """Sort dumped objects, which were admitted long ago, before the LimitRanges and quotas that might reject them."""
     rank, limits = _rank(manifest.kind), _FIRST.index("LimitRange")
-    if rank < limits:
+    if rank < limits and not manifest.is_from_base:
         return 0, rank
     return 1 if manifest.dumped and manifest.kind not in {"LimitRange", "ResourceQuota", HPA} else 2, rank
 

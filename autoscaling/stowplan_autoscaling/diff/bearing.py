@@ -70,8 +70,8 @@ class Surroundings:
 
 def bearing_of_object(kind: str, *, is_renamed: bool) -> Bearing:
     """Return the bearing of adding, deleting or renaming an object of a simulated kind."""
-    if is_renamed and kind in {"CronJob", "Job"}:
-        # Nothing refers to these by name.
+    if is_renamed and kind == "CronJob":
+        # Nothing refers to it by name.
         return "release"
     return "none" if kind == "Service" else "capacity"
 

@@ -34,6 +34,7 @@ from .packaged import Packages, unfolded
 from .pairs import changed_pairs
 from .records import ChangeRecord, records_of, whole_record
 from .removals import Removals, why_it_stays
+from .risky_values import is_gradual
 from .values import stated_sizes
 from .view import object_change
 
@@ -41,7 +42,6 @@ _NOTHING_KEPT: Final[Shape] = {}
 """A snapshot keeps no field of a kind that is not simulated, so a value is shown only if its form is harmless."""
 _REFERENCE: Final = re.compile(r"\.(serviceAccount|serviceAccountName|ports\.name|ports\.targetPort)$")
 _MOST_INERT_FIELDS: Final = 20
-"""A new version of a CustomResourceDefinition changes thousands of fields, none of which matters."""
 
 
 @dataclass(frozen=True)
@@ -70,6 +70,8 @@ class Entry:
         if self.is_simulated or self.change.action != "changed" or Identity.of(self.pair.latest)[:2] not in RULES:
             return False
         if any(map(depends_on_cluster, self.records)):
+            return True
+        if self.change.kind == "ScaledJob" and not is_gradual(self.pair.latest):
             return True
         paths = (record.leaf.path for record in self.records)
         return any(_REFERENCE.search(path) or immutable_field(self.change.kind, path) for path in paths)
@@ -132,6 +134,9 @@ class Diff:
         elif self._packages.is_inert(value):
             whole = _with_bearing(whole, "none")
             fields = _hidden_fields(whole, pair)[:_MOST_INERT_FIELDS]
+            if value["kind"] == "CustomResourceDefinition" and fields:
+                # A new version changes thousands of fields of its schema, none of which matters.
+                return [whole]
         else:
             whole = replace(whole, remedy=self._packages.remedy(value))
             whole = _with_bearing(whole, self._packages.bearing_of_object(value))

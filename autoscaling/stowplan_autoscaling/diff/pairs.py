@@ -8,11 +8,11 @@ from typing import Final
 
 from stowplan_autoscaling.ecosystem.workloads import kinds_that
 from stowplan_autoscaling.edits.edit import Identity, ObjectEdit
-from stowplan_autoscaling.inputs.keys import JOBS
 from stowplan_autoscaling.inputs.leaves import Object, changed_leaves
 from stowplan_autoscaling.loading.owners import at, entries, image_names, template_in
 
-_RENAMED: Final = frozenset({*kinds_that(lambda kind: kind.serves_load), *JOBS})
+_RENAMED: Final = frozenset({*kinds_that(lambda kind: kind.serves_load), "CronJob"})
+"""A Job with another name runs again, so it is a new one."""
 _MOST_ALIKE: Final = 2500
 """Renames are looked for among at most this many combinations of workloads that run the same program."""
 

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from typing import Final
 
-from stowplan_autoscaling.inputs.leaves import Leaf
+from stowplan_autoscaling.inputs.leaves import Leaf, Object
 from stowplan_autoscaling.loading.manifests import Manifest
 from stowplan_autoscaling.loading.owners import at, template_of
 
@@ -34,7 +34,8 @@ def remedy_for_value(was: Manifest | None, now: Manifest | None, leaf: Leaf) -> 
         return "select that system with kubernetes.io/os in nodeSelector, since the kubelet of another refuses the pods"
     if path == "spec.restartAt" and leaf.new:
         return "check that the Rollout can spare pods, since a restart evicts them before it replaces them"
-    if path in {"spec.rollout.strategy", "spec.rolloutStrategy"} and _is_gradual(was) and not _is_gradual(now):
+    is_strategy = path in {"spec.rollout.strategy", "spec.rolloutStrategy"}
+    if is_strategy and is_gradual(was.value) and not is_gradual(now.value):
         return "keep the strategy gradual, or KEDA deletes the running Jobs"
     if path == "spec.targetRef.apiVersion" and str(at(now.value, "spec", "targetRef").get("kind")) not in _KNOWN_TO_VPA:
         return "check the API group, since the VPA resizes the pods only if it finds its target there"
@@ -45,6 +46,7 @@ def _selected_system(workload: Manifest) -> str:
     return str(at(template_of(workload), "spec", "nodeSelector").get("kubernetes.io/os", "linux"))
 
 
-def _is_gradual(scaled_job: Manifest) -> bool:
-    spec = at(scaled_job.value, "spec")
+def is_gradual(scaled_job: Object) -> bool:
+    """Return whether KEDA lets the running Jobs finish when a ScaledJob changes."""
+    spec = at(scaled_job, "spec")
     return bool((spec.get("rolloutStrategy") or at(spec, "rollout").get("strategy")) == "gradual")

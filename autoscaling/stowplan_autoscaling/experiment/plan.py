@@ -95,7 +95,8 @@ class Plan:
     @property
     def runs(self) -> tuple[Cell, ...]:
         """The cells, and one run with the settings of the time if the backtest needs it."""
-        has_edits = self.first.recording is not None and self.first.timeline.edits
+        has_newer_objects = any(manifest.is_from_base for manifest in self.first.objects)
+        has_edits = self.first.recording is not None and (self.first.timeline.edits or has_newer_objects)
         # Its number is the first free one, and stays when seeds are added.
         number = sum(index == cell.number for index, cell in enumerate(self.cells))
         return (*self.cells, Cell(number, BACKTEST, self.seeds[0])) if has_edits else self.cells

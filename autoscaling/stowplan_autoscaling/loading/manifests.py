@@ -34,6 +34,9 @@ MORE_KINDS: Final[Mapping[str, tuple[str, ...]]] = {
 }
 """Kinds of a simulation beside those of a scheduler, with their versions. All have a namespace."""
 
+FROM_BASE: Final = "stowplan.io/from-base"
+"""This annotation marks an object that `plan` took from --base, because the snapshot lacks it."""
+
 _SAME_FIELDS: Final = {"autoscaling/v2beta2": "autoscaling/v2", "batch/v1beta1": "batch/v1"}
 """Versions that older clusters dump, and those that they are read as."""
 
@@ -76,6 +79,11 @@ class Manifest:
     def ref(self) -> Key:
         """Return the reference whose text is `described`."""
         return Key(self.kind, self.namespace, self.name)
+
+    @property
+    def is_from_base(self) -> bool:
+        """Whether it is newer than the recording, so that no recorded pod was subject to it."""
+        return FROM_BASE in (self.value["metadata"].get("annotations") or ())
 
     def is_copy_of(self, other: Manifest) -> bool:
         """Returns whether an object of the same name is this one again, as support bundles have it in several files."""

@@ -10,7 +10,10 @@ from pathlib import Path
 from tempfile import TemporaryDirectory
 from typing import Final
 
+import msgspec
+
 from stowplan_autoscaling.experiment import ComparisonReport, plan_of
+from stowplan_autoscaling.experiment.checks.scaled_jobs import DELETED_JOBS_FILE
 from stowplan_autoscaling.experiment.checks.static import static_findings
 from stowplan_autoscaling.experiment.plan import FIRST_SEEDS
 from stowplan_autoscaling.experiment.storage.directory import claimed
@@ -251,6 +254,8 @@ class Steps:
         files[NAME_FILE] = self.sources.cluster_name.encode(errors="replace")
         if (undone := self._proposed.undone) is not None:
             files[UNDO_FILE] = report_bytes(undone)
+        if self._proposed.deleted_jobs:
+            files[DELETED_JOBS_FILE] = msgspec.json.encode(self._proposed.deleted_jobs)
         return Prepared(
             source=write_directory(root, files), sources=self.sources, cluster=self._cluster, history=history,
             change=self._change, settings=settings, has_patches=self._proposed.has_patches,

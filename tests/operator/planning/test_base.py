@@ -73,6 +73,13 @@ def test_a_deletion_is_simulated_or_named(write, deleted, found):
     assert changes(write([workload(), HPA, CLASS], [workload(), deleted], [workload()])) == found
 
 
+def test_the_schema_of_a_definition_is_not_listed(write):
+    crd = {"apiVersion": "apiextensions.k8s.io/v1", "kind": "CustomResourceDefinition", "metadata": {"name": "a.b.io"}}
+    old, new = (crd | {"spec": {"versions": [{"name": "v1", "schema": {"description": text}}]}} for text in "ab")
+    (change,) = plan(*write([], [old], [new])).review.diff
+    assert (change.action, change.bearing, change.fields) == ("changed", "none", ())
+
+
 def test_deleting_an_autoscaler_s_own_deployment_is_not_simulated(write):
     karpenter = workload("karpenter", image="public.ecr.aws/karpenter/controller:1")
     assert changes(write([workload(), karpenter], [workload(), karpenter], [workload()]))[1] == ["field-not-simulated"]

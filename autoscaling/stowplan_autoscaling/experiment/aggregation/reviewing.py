@@ -9,6 +9,7 @@ import msgspec
 
 from stowplan_autoscaling.diff.exercised import is_exercised
 from stowplan_autoscaling.diff.view import diff_of, with_workloads
+from stowplan_autoscaling.experiment.checks.scaled_jobs import read_deleted_jobs
 from stowplan_autoscaling.experiment.comparison import (
     SCHEMA,
     CandidateReport,
@@ -48,15 +49,16 @@ def review_of(plan: Plan, changed: Mapping[str, Changes]) -> Review | None:
         return None
     findings = tuple(finding for each in candidates for finding in static_findings(plan.first, each))
     diffs = {name: diff_of(changes.records) for name, changes in changed.items()}
+    slowed = tuple(effect for effect in read_deleted_jobs(plan.source) if effect.candidate in changed)
     unapplied = sum(map(count_edits, diffs.values()))
     if len(candidates) > 1 or not candidates[0].diff:
-        return Review(diffs=diffs, findings=findings, unapplied_edits=unapplied)
+        return Review(diffs=diffs, findings=findings, slowed=slowed, unapplied_edits=unapplied)
     try:
         of_base = msgspec.json.decode(candidates[0].diff, type=tuple[ObjectChange, ...])
     except msgspec.DecodeError as error:
         raise InputError(plan.source, f"candidate {candidates[0].candidate}", "diff", str(error)) from None
     diff = with_workloads(of_base, diffs[candidates[0].candidate])
-    return Review(diff=diff, findings=findings, unapplied_edits=unapplied)
+    return Review(diff=diff, findings=findings, slowed=slowed, unapplied_edits=unapplied)
 
 
 def with_rollouts(review: Review, plan: Plan, changed: Mapping[str, Changes], found: Mapping[Cell, Measures]) -> Review:
@@ -71,7 +73,7 @@ def with_rollouts(review: Review, plan: Plan, changed: Mapping[str, Changes], fo
         for cell in plan.cells
         if cell.seed == plan.seeds[0]
     }
-    findings, slowed = list(review.findings), []
+    findings, slowed = list(review.findings), list(review.slowed)
     compared: list[RehearsedRollout] = []
     rebuilt: list[RebuiltComparison] = []
     for name, changes in changed.items():
@@ -170,7 +172,7 @@ def without_runs(
         origin=OriginReport(version=__version__, kubernetes=KUBERNETES, digests={}, resamples=0, bootstrap_seed=0),
         coverage=Coverage(change=(change,), gaps=tuple(report_of(gap, [candidate]) for gap in gaps)),
         review=review,
-        rulings=tuple(static_rulings(review.findings)),
+        rulings=tuple(rulings_of(review)),
     )
 
 

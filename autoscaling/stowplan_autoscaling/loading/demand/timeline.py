@@ -249,7 +249,7 @@ def as_recorded(loaded: LoadedSimulation) -> LoadedSimulation:
     first = {each.described: each for time, each in edits if time <= 0}
     return replace(
         loaded,
-        objects=tuple(first.get(each.described, each) for each in loaded.objects),
+        objects=tuple(first.get(each.described, each) for each in loaded.objects if not each.is_from_base),
         timeline=replace(loaded.timeline, edits=tuple(each for each in edits if each[0] > 0), plays_edits=True),
         digest=sha256(f"{loaded.digest} as recorded".encode()).hexdigest(),
     )

@@ -18,6 +18,7 @@ from stowplan_autoscaling.diff.manifests import Diff, Entry
 from stowplan_autoscaling.diff.view import by_importance
 from stowplan_autoscaling.ecosystem.real_names import converted_among
 from stowplan_autoscaling.edits.edit import ObjectEdit, written_key
+from stowplan_autoscaling.experiment.checks.scaled_jobs import deleted_jobs
 from stowplan_autoscaling.experiment.checks.updates import refused_update
 from stowplan_autoscaling.fitting.directory import PROPOSED
 from stowplan_autoscaling.fitting.snapshot import Object, key_of
@@ -108,6 +109,9 @@ class ProposedChange:
         self.warnings: list[str] = []
         self.refusals: list[StaticFinding] = []
         """The updates of Jobs that the API server would refuse. A run does not know the Jobs that have finished."""
+        self.deleted_jobs: list[StaticFinding] = []
+        """The running Jobs that KEDA would delete."""
+        self._has_namespaces = False
         self._needs_run = bool(proposal.migrate or not proposal.base)
         self._cluster: Sequence[Object] = ()
         self._edits_in_cluster: Sequence[ObjectEdit] = ()
@@ -214,7 +218,7 @@ class ProposedChange:
         diffs = {} if self._proposal.base else {PROPOSED: self._changes()}
         return Review(
             stage=stage, diff=self.diff, diffs=diffs, findings=tuple(findings), undo=self.undone,
-            unapplied_edits=self._count_unapplied(),
+            unapplied_edits=self._count_unapplied(), slowed=tuple(self.deleted_jobs),
         )  # fmt: skip
 
     def _count_unapplied(self) -> int | None:
@@ -243,13 +247,18 @@ class ProposedChange:
         return converted_among((key.kind, key.path) for key in keys)
 
     def baseline(self, cluster: Sequence[Object]) -> list[Object]:
-        """Return a cluster's objects with the scheduler profiles that only the base shows."""
+        """Return a cluster's objects with the scheduler profiles, policies and classes that only the base shows."""
+        from .newer_base import with_newer_objects
         from .scheduler_baseline import with_base_schedulers, with_shown_policy
 
         changed = {id(pair.old) for pair in self._pairs}
         # A repository may configure several clusters. The one whose file changes is the one that is planned.
         base = sorted(self._old.files.items(), key=lambda file: changed.isdisjoint(map(id, file[1])))
         objects = with_base_schedulers(cluster, dict(base), self._third_party, self.warnings)
+        if self._proposal.base:
+            self._resolve_namespaces(objects)
+            deployed = [value for values in self._old.files.values() for value in values]
+            objects = with_newer_objects(objects, deployed, self._pairs, self.warnings)
         return with_shown_policy(objects, self._third_party)
 
     def against(self, cluster: Sequence[Object], recorded: Callable[[], Sequence[Object]] = tuple) -> Change | None:
@@ -368,6 +377,7 @@ class ProposedChange:
         for _, old, new in edits:
             if old and new and old["kind"] == "Job" and (refusal := refused_update(old, new, edited.name)):
                 self.refusals.append(refusal)
+        self.deleted_jobs += deleted_jobs(edits, cluster, edited.name)
         if self._proposal.base:
             gaps = self.gaps
         else:
@@ -403,6 +413,9 @@ class ProposedChange:
         return schedulers.added_to(change, cluster)
 
     def _resolve_namespaces(self, cluster: Sequence[Object]) -> None:
+        if self._has_namespaces:
+            return
+        self._has_namespaces = True
         deployed = self._old.files if self._proposal.base else self._new.files
         namespaces = Namespaces(cluster, deployed, self._edits.neighbours(cluster))
         needed = [each for pair in self._pairs for each in (pair.old, pair.new) if each is not None]

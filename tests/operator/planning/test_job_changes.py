@@ -1,0 +1,54 @@
+"""Pull requests that add or rename a Job, or edit a ScaledJob."""
+
+import pytest
+
+from stowplan_autoscaling.experiment import LocalExecutor
+from stowplan_operator.planning import plan
+from support.pull_requests import workload
+
+
+def job(name, image="app:1", cpu="1"):
+    template = workload(name, image=image, cpu=cpu)["spec"]["template"]
+    template["spec"]["restartPolicy"] = "Never"
+    return {"apiVersion": "batch/v1", "kind": "Job", "metadata": {"name": name}, "spec": {"template": template}}
+
+
+def scaled_job(image="app:1", **spec):
+    triggers = [{"type": "azure-queue", "metadata": {"queueName": "files"}}]
+    spec |= {"jobTargetRef": job("convert", image)["spec"], "triggers": triggers}
+    return {"apiVersion": "keda.sh/v1alpha1", "kind": "ScaledJob", "metadata": {"name": "convert"}, "spec": spec}
+
+
+def proposed(arguments):
+    return plan(*arguments, seeds=1, executor=LocalExecutor(1)).candidates[1]
+
+
+FINISHED = job("migrate-1") | {"status": {"succeeded": 1, "conditions": [{"type": "Complete", "status": "True"}]}}
+
+
+@pytest.mark.parametrize("cluster", [[FINISHED], []])
+def test_a_renamed_job_is_a_new_one_whose_pod_runs(write, cluster):
+    new = job("migrate-2", "app:2", cpu="2")
+    candidate = proposed(write([workload(), *cluster], [job("migrate-1")], [new]))
+    assert candidate.outcome.word == "No harm found"
+    assert [effect.workload for effect in candidate.workloads if effect.after.replicas] == ["Job default/migrate-2"]
+
+
+@pytest.mark.parametrize(
+    ("new", "active", "is_deleted"),
+    [
+        (scaled_job("app:2"), 1, True),
+        (scaled_job(successfulJobsHistoryLimit=5), 1, True),
+        (scaled_job(maxReplicaCount=5), 1, True),
+        (scaled_job("app:2"), 0, False),
+        (scaled_job("app:2", rollout={"strategy": "gradual"}), 1, False),
+        (scaled_job() | {"metadata": {"name": "convert", "labels": {"team": "a"}}}, 1, False),
+    ],
+)
+def test_the_running_jobs_that_keda_would_delete_are_named(write, new, active, is_deleted):
+    owner = {"apiVersion": "keda.sh/v1alpha1", "kind": "ScaledJob", "name": "convert", "uid": "u1", "controller": True}
+    running = job("convert-a") | {"status": {"active": active}}
+    running["metadata"]["ownerReferences"] = [owner]
+    outcome = proposed(write([scaled_job(), running], [scaled_job()], [new])).outcome
+    reasons = " ".join(why for effect in outcome.side_effects for why in effect.ruling.why)
+    assert ("convert-a" in reasons, "gradual" in reasons, outcome.word != "No harm found") == (is_deleted,) * 3
