@@ -442,6 +442,26 @@ class Finding(ReportPart, frozen=True, kw_only=True):
     action: FindingAction | None = None
 
     @property
+    def down_workload(self) -> str:
+        """Return the workload that has no ready pod in the real cluster, or "" if there is none."""
+        return str(self.evidence.get("down", ""))
+
+    @property
+    def lasted(self) -> float | None:
+        """Return for how many seconds the real cluster has had this problem, or None if that is not known."""
+        return float(self.evidence["lasted"]) if "lasted" in self.evidence else None
+
+    @property
+    def is_predicted(self) -> bool:
+        """Return whether this is about the real cluster, and only a run without history shows it."""
+        return "is_predicted" in self.evidence
+
+    @property
+    def shared_nodes(self) -> float:
+        """Return how many of its nodes another cause keeps too."""
+        return float(self.evidence.get("shared", 0))
+
+    @property
     def fix_label(self) -> str:
         """Return the word before the fix. Only an edit that has removed the symptom in a run is called a fix."""
         without_edits = "Next" if self.action else "Not tried"

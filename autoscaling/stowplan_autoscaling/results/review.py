@@ -6,10 +6,11 @@ from collections.abc import Iterable
 from typing import Final, Literal
 
 import msgspec
+from msgspec.structs import replace
 
 from stowplan_autoscaling.text.clauses import capitalized, sentence
 
-from .report import Finding, FindingAction, FixEdit, ReportPart
+from .report import Finding, FindingAction, ReportPart
 from .undo import UndoReport
 
 Bearing = Literal["none", "release", "capacity", "unknown"]
@@ -65,39 +66,25 @@ class ObjectChange(ReportPart, frozen=True, kw_only=True):
         return f"{self.kind} {self.name}".strip()
 
 
-class StaticFinding(ReportPart, frozen=True, kw_only=True):
-    """A check that a workload fails with a candidate, and did not fail before. `message` names the workload."""
+class StaticFinding(Finding, frozen=True, kw_only=True):
+    """The finding of a check that a workload fails with a candidate, and did not fail before.
+
+    `message` names the workload. `cause` is the reason behind it, or for a budget the cause of node-kept.
+    """
 
     candidate: str
     check: Check
     workload: str
-    message: str
-    fix: str
-    cause: str = ""
-    """The reason behind it, or for a budget the cause of node-kept. docs/reference/findings.md lists them."""
     is_downtime: bool = False
     """Whether the workload loses ready pods, in each rollout or when the change is applied."""
-    title: str = ""
-    """With `why`, these are the parts of `message`, as in a finding of a run."""
-    why: tuple[str, ...] = ()
-    edits: tuple[FixEdit, ...] = ()
-    """The edits that `fix` describes, if it has any."""
 
     @property
     def finding(self) -> Finding:
-        """Return it as a finding of a run. Results of earlier releases may have only a message."""
-        # No run has tried the fix, so it is a correction of the change, which the next plan checks.
+        """Return it with its fix as a correction of the change. No run has tried that, so the next plan checks it."""
         step = f"in the change, {self.fix}" if self.edits else self.fix
         correction = FindingAction(label="Next", text=sentence(step, "then plan again"))
-        return Finding(
-            cause=self.cause,
-            objects=(self.workload,),
-            title=capitalized(self.title),
-            why=self.why,
-            message=self.message,
-            fix=self.fix,
-            edits=self.edits,
-            action=correction if self.fix else None,
+        return replace(
+            self, objects=(self.workload,), title=capitalized(self.title), action=correction if self.fix else None
         )
 
 

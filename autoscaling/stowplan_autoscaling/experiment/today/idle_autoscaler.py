@@ -47,7 +47,7 @@ def with_missing_scale_up(
     """
     if (symptom.code, symptom.cause) != (SYMPTOM, "pending"):
         return symptom
-    waited = float(symptom.evidence.get("lasted", 0))
+    waited = symptom.lasted or 0.0
     for launch in explanations:
         if launch.code == "node-chosen" and symptom.objects[0] in launch.objects:
             quotes = [message.quote for message in messages_about(messages, launch.objects[:1], [Topic.SCALE_UP])]

@@ -88,14 +88,14 @@ def _with_facts(found: _Found, symptoms: Sequence[report.Finding]) -> _Found:
     """Return a run's finding with the real cluster's duration and count of pods, and with the workload that is down."""
     evidence = dict(found.evidence)
     for symptom in symptoms:
-        is_down = "down" in symptom.evidence
+        is_down = bool(symptom.down_workload)
         is_unready = has_trait(found, Trait.NOT_READY) and not found.cost.outage_seconds
         if is_down and (is_unready or found.code == "no-ready-pod" or has_trait(found, Trait.RECORDED)):
-            evidence["down"] = symptom.evidence["down"]
+            evidence["down"] = symptom.down_workload
         # An outage, or a count of kills, has the duration of a symptom only if no pod is spared.
         needs_all_pods = found.cost.outage_seconds or has_trait(found, Trait.RECORDED)
-        if "lasted" in symptom.evidence and (is_down or not needs_all_pods):
-            evidence["lasted"] = max(float(symptom.evidence["lasted"]), float(evidence.get("lasted", 0)))
+        if symptom.lasted is not None and (is_down or not needs_all_pods):
+            evidence["lasted"] = max(symptom.lasted, float(evidence.get("lasted", 0)))
         if "pods" in evidence and "pods" in symptom.evidence and has_trait(found, Trait.LACKS_NODE):
             evidence["pods"] = symptom.evidence["pods"]
     return found if evidence == found.evidence else restated(found, evidence)

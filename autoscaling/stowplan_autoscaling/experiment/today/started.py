@@ -31,7 +31,7 @@ def read_cluster(
     prices = FindingCost(currency=loaded.prices.currency if loaded.has_prices else "", is_estimate=is_estimate)
     nodes, findings = survey(cluster, node_map, prices)
     lacking = lacking_pods(dump)
-    down = {str(symptom.evidence.get("down")) for symptom in symptoms}
+    down = {symptom.down_workload for symptom in symptoms if symptom.down_workload}
     broken = {name for symptom in symptoms for name in symptom.objects}
     return nodes, StartedCluster(
         findings=tuple(findings),

@@ -56,7 +56,7 @@ def cluster_answer(
     ordered = without_risks_of_the_broken(cluster_findings(report))
     findings, broken = one_for_each_object(ordered), [found for found in ordered if is_urgent(found)]
     # While a workload is down, the money gets one line.
-    is_brief = any("down" in found.evidence for found in broken) and not (details or report.only)
+    is_brief = any(found.down_workload for found in broken) and not (details or report.only)
     cost, other_cost = _cost_sentences(report)
     money_sentences = [cost, selection_sentence(report)]
     problems = _finding_blocks(

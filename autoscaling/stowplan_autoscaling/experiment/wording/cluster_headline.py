@@ -19,7 +19,7 @@ _TWO_LINES: Final = 145
 def broken_headline(broken: Sequence[Finding]) -> str:
     """Return the headline for findings that are all urgent, of which the gravest comes first."""
     first = broken[0]
-    down = list(dict.fromkeys(str(found.evidence["down"]) for found in broken if "down" in found.evidence))
+    down = list(dict.fromkeys(found.down_workload for found in broken if found.down_workload))
     if len(down) > 1:
         fault, cause, told = f"{named(down)} are down", "", down
     elif down:
@@ -49,7 +49,7 @@ def _cause(found: Finding) -> str:
     if cause is None:
         return ""
     clauses = [filled(template, found) for template in cause.why]
-    if not clauses and cause.title and "down" in found.evidence:
+    if not clauses and cause.title and found.down_workload:
         # The symptom is all that is known about why it is down.
         clauses = [filled(cause.title.replace("{object}", "it"), found)]
     if has_trait(found, Trait.AUTOSCALER_IDLE):

@@ -36,7 +36,7 @@ def cluster_findings(report: ComparisonReport) -> list[Finding]:
     findings = report.candidates[0].findings
     major = [found for found in findings if not is_small(found, report)]
     broken = _varied([found for found in major if is_urgent(found)])
-    broken.sort(key=lambda found: ("down" not in found.evidence, found.code not in SYMPTOM_CODES))
+    broken.sort(key=lambda found: (not found.down_workload, found.code not in SYMPTOM_CODES))
     costly = _by_cost([found for found in major if found.cost.monthly and not is_urgent(found)])
     others = _varied([found for found in major if not found.cost.monthly and not is_urgent(found)])
     small = _by_cost([found for found in findings if is_small(found, report)])

@@ -40,7 +40,7 @@ def harm_cards(
     has_told_placeholder = False
     for found, *alike in _by_fix(causes):
         paths = {_path(owner) for cause in (found, *alike) for owner in cause.objects}
-        own_checks = [check for check in checks if _path(check.workload) in paths or _has_fix(found, check.fix)]
+        own_checks = [check for check in checks if _path(check.workload) in paths or _has_shared_fault(found, check)]
         if own_checks and not (found.edits or "reason" in found.evidence):
             # The run shows only a symptom, and the check knows why.
             continue
@@ -99,9 +99,9 @@ def _by_fix(causes: Sequence[Finding]) -> list[list[Finding]]:
     return list(groups.values())
 
 
-def _has_fix(found: Finding, fix: str) -> bool:
-    """Return whether a fix is that of a finding, and edits an object that workloads share, such as a pool."""
-    return bool(fix) and fix == found.fix and any(edit.object not in found.objects for edit in found.edits)
+def _has_shared_fault(found: Finding, check: StaticFinding) -> bool:
+    """Return whether a run and a check find the same fault in an object that workloads share, such as a pool."""
+    return check.edits == found.edits and any(edit.object not in found.objects for edit in found.edits)
 
 
 def _beside(found: Finding, check: StaticFinding) -> str:
@@ -110,7 +110,7 @@ def _beside(found: Finding, check: StaticFinding) -> str:
 
 
 def _is_same_cause(found: Finding, check: StaticFinding) -> bool:
-    return _has_fix(found, check.fix) or check.cause in {found.cause, found.evidence.get("reason")}
+    return _has_shared_fault(found, check) or check.cause in {found.cause, found.evidence.get("reason")}
 
 
 def _led_by(
@@ -153,9 +153,11 @@ def _with_placeholder_hint(card: FindingCard) -> FindingCard:
 
 
 def _by_cause(checks: Sequence[StaticFinding]) -> list[list[StaticFinding]]:
-    groups: dict[tuple[str, str, str], list[StaticFinding]] = defaultdict(list)
+    """Group the checks that fail for the same fault of the same object, such as one quota that is too low."""
+    groups: dict[object, list[StaticFinding]] = defaultdict(list)
     for check in checks:
-        groups[check.check, check.cause or check.workload, check.fix].append(check)
+        faulty = check.edits or check.evidence.get("by")
+        groups[check.check, check.cause or check.workload, faulty].append(check)
     return list(groups.values())
 
 

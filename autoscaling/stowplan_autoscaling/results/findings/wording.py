@@ -104,8 +104,8 @@ def rendered(found: _Found, seeds: Sequence[Finding]) -> _Found:
         message=message,
         fix=found.fix if found.edits else fields.get("advice") or usual_fix(found),
     )
-    is_seen_today = "lasted" in fields or "down" in fields
-    if "is_predicted" in fields and not is_seen_today:
+    is_seen_today = found.lasted is not None or bool(found.down_workload)
+    if found.is_predicted and not is_seen_today:
         found = as_predicted(found)
     return replace(found, action=action_of(found))
 
@@ -121,14 +121,14 @@ def _clauses(found: Finding, seeds: Sequence[Finding], fields: dict[str, Any]) -
     template = _title_template(found, code, cause)
     title, causes = fill(template, fields), _why(cause, fields)
     # The replica time is that of the run, so an answer about the real cluster leaves it out.
-    is_about_today = "lasted" in fields or "is_predicted" in fields
+    is_about_today = found.lasted is not None or found.is_predicted
     why = () if found.code == "replicas-not-ready" and is_about_today else code.why
     figures = list(filter(None, (*(fill(clause, fields) for clause in why), fields.get("need"))))
     reason = REASONS.get(str(found.evidence.get("reason")))
     reasons = _reason_clauses(reason, fields) if reason else []
     more = []
-    lasted = number_range(fields["lasted"], "duration") if "lasted" in fields else ""
-    if down := fields.get("down"):
+    lasted = number_range(fields["lasted"], "duration") if found.lasted is not None else ""
+    if down := found.down_workload:
         # That a workload is down matters most, so its symptom becomes the first cause.
         if found.code not in _SAID_BY_DOWN:
             causes.insert(0, fill(template, fields | {"object": "it"}) if down == fields["object"] else title)
@@ -173,7 +173,7 @@ def _unserved(found: Finding, seeds: Sequence[Finding]) -> str:
 
 def is_kept_anyway(found: Finding) -> bool:
     """Return whether another cause keeps all the nodes of a finding too, so that its own edit frees none."""
-    shared = found.evidence.get("shared")
+    shared = found.shared_nodes
     return bool(shared) and shared == found.evidence.get("nodes") and "also_kept" in found.evidence
 
 
@@ -183,7 +183,7 @@ def _still_kept(found: Finding, fields: Mapping[str, Any]) -> str:
         return f"removing this cause alone frees no node, because {fields['also_kept']}"
     if found.evidence.get("further"):
         return fill("another cause would still keep {further:more node}", fields)
-    return fill("{shared:node} would still stay for another reason", fields) if found.evidence.get("shared") else ""
+    return fill("{shared:node} would still stay for another reason", fields) if found.shared_nodes else ""
 
 
 def _worth(found: Finding, seeds: Sequence[Finding]) -> str:
@@ -205,7 +205,7 @@ def _fields(found: Finding, seeds: Sequence[Finding]) -> dict[str, Any]:
         fields["metric"] = f"queue {queue['name']}"
     # Older runs store only `unit`.
     fields.setdefault("metric_unit", "" if fields.get("unit") == USAGE_UNIT else fields.get("unit"))
-    if "lasted" in fields:
+    if found.lasted is not None:
         # The real cluster's duration replaces that of the run.
         fields["seconds"] = fields["longest"] = fields["lasted"]
     return fields
