@@ -22,9 +22,11 @@ from click.testing import CliRunner
 
 from stowplan_autoscaling.drills import DrillReport
 from stowplan_autoscaling.experiment import read_comparison
+from stowplan_autoscaling.experiment.wording.answer import answer_of, headline_of
 from stowplan_autoscaling.report import write_report
 from stowplan_autoscaling.resources import load_simulation
 from stowplan_autoscaling.results import read_summary
+from stowplan_autoscaling.text.markdown import markdown
 from stowplan_autoscaling.tuning import TuningReport
 from stowplan_operator.cli import cli
 
@@ -321,6 +323,27 @@ def test_a_merge_into_stored_manifests_keeps_the_users_edit(release_9):
     options = ("--merge-into", release_9 / "plain-0.9", "--results", release_9 / "again", "--no-report")
     stowplan("tune", "--quick", "--snapshot", release_9 / "bookshop-0.5.stowplan", *options)
     assert "900m" in (release_9 / "plain-0.9/search.yaml").read_text()
+
+
+@pytest.mark.parametrize("file", sorted(path.name for path in HERE.glob("*.tar.gz")))
+def test_every_stored_comparison_gets_its_outcomes_and_prints(file):
+    with tarfile.open(HERE / file) as archive:
+        names = [name for name in archive.getnames() if name.endswith("/comparison.json")]
+        reports = [read_comparison(archive.extractfile(name).read()) for name in names]
+    assert reports
+    for report in reports:
+        words = [side.outcome.word for side in report.candidates if not side.is_baseline]
+        headline, *_ = headline_of(report)
+        assert "\n\n" in markdown(answer_of(report))
+        if report.review is not None and len(words) == 1:
+            assert headline.startswith(words[0])
+
+
+def test_stored_rehearsed_releases_open_whole():
+    with tarfile.open(HERE / "0.10.0.tar.gz") as archive:
+        text = archive.extractfile("releases-0.10/comparison.json").read()
+    opened = json.loads(msgspec.json.encode(read_comparison(text).candidates[1].after_releases))
+    assert json.loads(text)["candidates"][1]["afterReleases"].items() <= opened.items()
 
 
 def test_a_stored_drill_opens(tmp_path):
