@@ -44,6 +44,7 @@ JOBS_A_DAY = 20_000
 SIZES = {
     "typical": {},
     "large": {"scale": 10, "from_hour": 9, "hours": 0.5},
+    "day": {"from_hour": 0, "hours": 24},
     "jobs": {"scale": 0.04, "from_hour": 0, "hours": 24},
 }
 """How each generated cluster differs from the one that the options describe."""
@@ -51,6 +52,10 @@ SIZES = {
 
 def has_printed(pattern: str, results: Path) -> bool:
     return re.search(pattern, results.with_suffix(".log").read_text(errors="replace"), re.MULTILINE) is not None
+
+
+def has_answered(results: Path) -> bool:
+    return has_printed("^(No harm found|Caution|Harm|Not evaluated)", results)
 
 
 def has_begun_to_run(results: Path) -> bool:
@@ -71,6 +76,13 @@ class Row(NamedTuple):
     seeds: str = "--seeds 1"
 
 
+def first_answer_row(title: str, change: str) -> Row:
+    return Row(
+        f"{title}, until the first answer", "day", f"plan --set {change}", has_answered, ends_at_mark=True, seeds=""
+    )
+
+
+TARGET = "hpa/web-003:target=80"
 ONE_HPA = "plan -f one-hpa.yaml --no-report"
 AS_IT_IS = "plan --no-report"
 FIRST_ADVICE = "tune --trials 0 --no-report"
@@ -119,10 +131,19 @@ ROWS = {
     "prometheus-quick-tune": Row(
         "tune --quick, with Prometheus's time", "served", FIRST_ADVICE, own_options="--quick", seeds=""
     ),
+    "day": Row("one HPA, until the first answer and to the end", "day", f"plan --set {TARGET}", has_answered, seeds=""),
+    "day-first": first_answer_row("one HPA", TARGET),
+    "day-image": first_answer_row("a new image", "deploy/svc-003:spec.template.spec.containers[0].image=app:next"),
+    "day-limit": first_answer_row("a pool's limit that is too low", "nodepool/general:spec.limits.cpu=200"),
+    "day-quick": Row("one HPA, --quick", "day", f"plan --quick --set {TARGET}", seeds=""),
+    "day-price": Row("a small price, --quick", "day", "plan --quick --set deploy/svc-003:cpu=-20%", seeds=""),
     "jobs": Row(f"plan, a day with {JOBS_A_DAY:,} Jobs", "jobs", "plan"),
 }
 DEFAULT_ROWS = ("large-second", "large-drill", "example-second", "plan", "jobs")
-WITHOUT_BASELINE = ("jobs", "large-tune", "large-quick-tune", "prometheus-no-replay", "prometheus-quick-tune")
+WITHOUT_BASELINE = (
+    "jobs", "large-tune", "large-quick-tune", "prometheus-no-replay", "prometheus-quick-tune",
+    "day", "day-image", "day-limit", "day-price",
+)  # fmt: skip
 """The whole command of an earlier release takes too long for these rows, or refuses their input."""
 
 
@@ -289,7 +310,7 @@ def main(arguments: Sequence[str] | None = None) -> int:
     parser.add_argument("--seed", type=int, default=1)
     parser.add_argument("--cores", default="8,16", help="instance sizes of the pools; with 2,4,8 the nodes double")
     parser.add_argument("--autoscaler", choices=("karpenter", "cluster-autoscaler"), default="karpenter")
-    parser.add_argument("--baseline", default="e38c4a07", help="a commit, a checkout or none; default: release 0.6.0")
+    parser.add_argument("--baseline", default="c6b5e47b", help="a commit, a checkout or none; default: release 0.10.0")
     parser.add_argument("--only", choices=ROWS, action="append", help=f"default: {', '.join(DEFAULT_ROWS)}")
     for name in SIZES:
         parser.add_argument(f"--{name}", metavar="RECORDING", type=Path, help="an existing recording of that cluster")

@@ -67,7 +67,7 @@ def compare(
             plan = plan.with_another_seed()
             if early is not None:
                 early(f"undecided after {counted(len(report.seeds), 'seed')}; adding one, up to {plan.most_seeds}")
-            if (profiles.rehearsals or restarts.controls) and isinstance(listener, Progress):
+            if isinstance(listener, Progress):
                 listener.step("comparing", len(plan.candidates))
             spare = _for_idle_cores(plan, runner, executor)
             ahead += spare

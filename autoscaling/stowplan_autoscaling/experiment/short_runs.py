@@ -82,6 +82,8 @@ class ShortRuns:
         self._plan, self._write_today, self._folder = plan, write_today, folder
         self.stop, self._needs_load = stop, needs_load
         self._unedited: dict[str, ShortRun] = {}
+        self._finished: dict[str, tuple[RunReport, str]] = {}
+        """The report and the folder of each run by its digest. The early answer and the last try the same fixes."""
 
     @cached_property
     def _today(self) -> str:
@@ -163,6 +165,8 @@ class ShortRuns:
             "provider": spec.provider.model_copy(update={"spot": spot}),
         }
         loaded = replace(today, simulation=today.simulation.model_copy(update={"spec": spec.model_copy(update=update)}))
-        folder = str(Path(mkdtemp(dir=self._folder), "run"))
-        with FolderSink(folder) as sink:
-            return ShortRun(loaded, run(loaded, stop=self.stop, sink=sink), folder)
+        if today.digest not in self._finished:
+            folder = str(Path(mkdtemp(dir=self._folder), "run"))
+            with FolderSink(folder) as sink:
+                self._finished[today.digest] = run(loaded, stop=self.stop, sink=sink), folder
+        return ShortRun(loaded, *self._finished[today.digest])

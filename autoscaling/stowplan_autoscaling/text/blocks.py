@@ -181,15 +181,6 @@ class Answer:
         return [each for each in self.filled if isinstance(each, Paragraph) or not each.is_folded]
 
     @property
-    def outline(self) -> Answer:
-        """Return the headline, the first table and the titles of the findings. A longer answer follows these."""
-        shown = self.unfolded
-        blocks: list[Block] = [block for block in shown if isinstance(block, Paragraph) and block.role == "headline"]
-        blocks += [block for block in shown if isinstance(block, Table)][:1]
-        cards = [card for block in shown if isinstance(block, FindingList) for card in block.findings[: block.most]]
-        return replace(self, blocks=[*blocks, Listing("", [f"{card.title}." for card in cards])])
-
-    @property
     def folded(self) -> list[Section]:
         """Return the folded blocks, and the ends of lists that are too long."""
         found: list[Section] = []

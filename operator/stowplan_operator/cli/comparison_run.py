@@ -10,7 +10,7 @@ from contextlib import ExitStack, contextmanager
 from dataclasses import dataclass, replace
 from io import StringIO
 from pathlib import Path
-from typing import TYPE_CHECKING
+from typing import IO, TYPE_CHECKING
 
 import click
 
@@ -21,11 +21,12 @@ from stowplan_autoscaling.text.one_line import one_line
 from stowplan_operator.planning.driver import answered
 from stowplan_operator.planning.question import Listener, Question
 
-from .application import BadInput, Failure, reader_may_leave
+from .application import INTERRUPTED, BadInput, Failure, reader_may_leave
 from .example import RECORDING, example_directory
 from .options.gate import GATE_FAILED, gate_exit_code
 from .options.types import check_parquet
 from .output.documents import print_document
+from .output.early_answer import heading, replay_line
 from .output.progress import FASTER_READING, FASTER_REPLAY, FASTER_SIMULATION, Display, Report, progress, say
 from .stopping import Stop, stop_on_signals
 
@@ -96,8 +97,13 @@ def ask(question: Question, showing: Showing) -> int:
     terminal = _Terminal(question, showing)
     with ExitStack() as lock:
         lock.callback(terminal.release_warnings)
-        with file_errors(question.results or "the results"):
-            answer = lock.enter_context(answered(replace(question, stop=terminal.is_stopped), terminal))
+        try:
+            with file_errors(question.results or "the results"):
+                answer = lock.enter_context(answered(replace(question, stop=terminal.is_stopped), terminal))
+        except KeyboardInterrupt:
+            return terminal.interrupted()
+        if terminal.kept is not None:
+            return terminal.interrupted()
         report, root, showing = answer.report, answer.results, terminal.showing
         if not report.is_complete:
             _show_unfinished(report, showing, root)
@@ -131,15 +137,46 @@ class _Terminal(Listener):
         self._warned: set[str] = set()
         self._held: dict[str, str] = {}
         """The lines of the warnings that the answer may state itself, by their texts."""
+        self._root = question.results or ""
+        self._said: set[str] = set()
+        self._early: ComparisonReport | None = None
+        self.kept: ComparisonReport | None = None
+        """The early answer, once an interruption has made it the last."""
 
     def is_stopped(self) -> bool:
         """Return whether a signal has asked the runs to stop."""
         return self.stop()
 
+    def _end_if_stopped(self) -> None:
+        """Begin no further step after a signal that the previous one had no more use for."""
+        if self.stop():
+            raise KeyboardInterrupt
+
+    def interrupted(self) -> int:
+        """Say what an interrupted question leaves, and return the exit code of its signal."""
+        message = "interrupted"
+        if self.kept is not None:
+            self.release_warnings(self.kept)
+            is_on_screen = self.showing.output == "table" and sys.stdout.isatty() and sys.stderr.isatty()
+            if not is_on_screen:
+                with reader_may_leave():
+                    _show(self.kept, self.showing, self._root, "")
+            message += f": the early answer is kept in {self._root}; the same command resumes the replay"
+        say(message, quiet=False)
+        return self.stop.exit_code if self.stop() else INTERRUPTED
+
+    def _say_once(self, line: str) -> None:
+        """Print a line that both the early answer and the last one cause."""
+        if line not in self._said and not self.showing.quiet:
+            self._said.add(line)
+            # While a bar is drawn, sys.stderr is what prints above it.
+            click.echo(one_line(f"stowplan: {line}"), file=sys.stderr)
+
     @contextmanager
     def reading(self) -> Iterator[Report]:
         from .plan_run import planning_errors
 
+        self._end_if_stopped()
         with (
             planning_errors(self._results or "the results"),
             progress(quiet=self.showing.quiet, faster=FASTER_READING) as self._display,
@@ -151,19 +188,18 @@ class _Terminal(Listener):
             self._display.note(one_line(line))
 
     def early_answer(self, report: ComparisonReport) -> None:
-        from stowplan_autoscaling.experiment.wording.answer import answer_of
-
-        from .output.answer import print_answer
-
-        text = StringIO()
-        print_answer(answer_of(report).outline, text, {})
-        if report.scope.is_replayed:
-            self.note("so far: the answer of a small run follows. --quick would stop at it")
-        else:
-            self.note("so far: the answer without a replay follows. --no-replay would stop at it")
+        self._early, text = report, StringIO()
+        _print_screen(report, self.showing, self._root, text, {})
+        self.note(heading(report))
         if self._display is not None:
-            self._display.show(text.getvalue().rstrip())
-        self.note("the whole cluster runs now, and decides")
+            self._display.show(f"\n{text.getvalue().rstrip()}\n")
+
+    def replay_follows(self, seconds: float) -> None:
+        if self._early is not None:
+            self.note(replay_line(self._early, seconds))
+
+    def kept_early_answer(self) -> None:
+        self.kept = self._early
 
     def written(self, written: Prepared) -> None:
         from stowplan_autoscaling.fitting.migration.candidate import POOLS_FILE
@@ -180,15 +216,15 @@ class _Terminal(Listener):
 
     def wrote_patches(self, folder: str) -> None:
         self.showing = replace(self.showing, has_patches=True)
-        say(f"wrote the patches to {folder}, and their undo beside it", quiet=self.showing.quiet)
+        self._say_once(f"wrote the patches to {folder}, and their undo beside it")
 
     def wrote_undo(self, folder: str) -> None:
         self.showing = replace(self.showing, undo=folder)
-        say(f"wrote the undo to {folder}", quiet=self.showing.quiet)
+        self._say_once(f"wrote the undo to {folder}")
 
     def needs_scheduler_name(self, arguments: Sequence[str]) -> None:
         command = shlex.join(["stowplan", "plan", *self.showing.input_options, *arguments])
-        say(f"to plan schedulerName in place of the label, run: {command}", quiet=self.showing.quiet)
+        self._say_once(f"to plan schedulerName in place of the label, run: {command}")
 
     @contextmanager
     def loading(self) -> Iterator[None]:
@@ -198,7 +234,8 @@ class _Terminal(Listener):
 
     @contextmanager
     def running(self, plan: Plan, results: str) -> Iterator[Progress]:
-        showing = self.showing
+        self._end_if_stopped()
+        showing, self._root = self.showing, results
         _check_report(showing, results)
         if not showing.quiet:
             self._warn(plan)
@@ -400,27 +437,35 @@ def _show(report: ComparisonReport, showing: Showing, root: str, page: str) -> N
     from stowplan_autoscaling.experiment.wording.answer import answer_of
 
     if showing.output == "table":
-        from .output.answer import print_answer
         from .output.compare_tables import print_comparison
 
-        asked = _asked(showing, root)
         if showing.details:
+            asked = _asked(showing, root)
             print_comparison(report, sys.stdout, root, page, options=showing.input_options, asked=asked)
         else:
-            patches = None
-            if report.nodes:
-                # An answer from the diff alone must not wait for this import.
-                from stowplan_autoscaling.experiment.fixes.patches import fix_patches
-
-                patches = fix_patches(report, root)
-            answer = answer_of(report, options=showing.input_options, patches=patches, asked=asked)
-            print_answer(answer, sys.stdout, {"map" if report.nodes else "report": page} if page else {"results": root})
+            paths = {"map" if report.nodes else "report": page} if page else {"results": root}
+            _print_screen(report, showing, root, sys.stdout, paths)
     elif showing.output == "markdown":
         from stowplan_autoscaling.text.markdown import markdown
 
         click.echo(markdown(answer_of(report)).encode(), nl=False)
     else:
         print_document(report, showing.output)
+
+
+def _print_screen(report: ComparisonReport, showing: Showing, root: str, file: IO[str], paths: dict[str, str]) -> None:
+    from stowplan_autoscaling.experiment.wording.answer import answer_of
+
+    from .output.answer import print_answer
+
+    patches = None
+    if report.nodes:
+        # An answer from the diff alone must not wait for this import.
+        from stowplan_autoscaling.experiment.fixes.patches import fix_patches
+
+        patches = fix_patches(report, root)
+    answer = answer_of(report, options=showing.input_options, patches=patches, asked=_asked(showing, root))
+    print_answer(answer, file, paths)
 
 
 def _show_drills(report: DrillReport, showing: Showing) -> None:

@@ -13,6 +13,7 @@ from stowplan_autoscaling.inputs.errors import InputError
 from stowplan_autoscaling.inputs.formats.sources import STDIN
 from stowplan_autoscaling.text.blocks import Answer, Listing, Paragraph
 from stowplan_autoscaling.text.markdown import markdown
+from stowplan_operator.planning.driver import has_change
 from stowplan_operator.planning.proposal.change import Proposal
 from stowplan_operator.planning.question import Question
 
@@ -34,11 +35,12 @@ def run_plan(options: Mapping[str, Any]) -> int:
 
         return inputs_of(options)
 
+    proposal = Proposal(**{field.name: options[field.name] for field in fields(Proposal)})
     question = Question(
         about=inputs,
         results=options["results"],
         third_party=third_party_plugins(),
-        proposal=Proposal(**{field.name: options[field.name] for field in fields(Proposal)}),
+        proposal=proposal,
         fail_on=options["fail_on"],
         cost_limit=options["max_cost_increase"],
         seeds=options["seeds"],
@@ -46,7 +48,7 @@ def run_plan(options: Mapping[str, Any]) -> int:
         only=options["only"],
         all_rows=options["all_rows"],
         quick=options["quick"],
-        replays=not options["no_replay"],
+        replays=_replays(options, proposal),
         tries_small_edits=options["details"] or options["output"] == "json",
         executor=lambda: executor_of(options["executor"], options["jobs"]),
     )
@@ -74,6 +76,16 @@ def run_plan(options: Mapping[str, Any]) -> int:
         if options["output"] == "markdown" and _is_in_change(failure.error, question.proposal):
             _show_mistake(failure.error)
         raise
+
+
+def _replays(options: Mapping[str, Any], proposal: Proposal) -> bool:
+    """Return whether the history may be replayed. Without a change, --quick does so only for a program or a gate."""
+    if options["no_replay"]:
+        return False
+    if not options["quick"] or has_change(proposal):
+        return True
+    has_gate = options["fail_on"] or options["max_cost_increase"] is not None
+    return bool(has_gate or options["output"] in {"json", "yaml"} or options["seeds"] or options["all_rows"])
 
 
 def _change_files(proposal: Proposal) -> list[str] | None:

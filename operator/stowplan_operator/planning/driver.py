@@ -9,6 +9,7 @@ from __future__ import annotations
 from collections.abc import Collection, Iterator
 from contextlib import ExitStack, contextmanager, suppress
 from dataclasses import dataclass, field, replace
+from functools import partial
 from pathlib import Path
 from tempfile import TemporaryDirectory
 from typing import TYPE_CHECKING, Final
@@ -25,7 +26,7 @@ from stowplan_autoscaling.inputs.errors import InputError
 from .gate import cost_objections, failed_gate, statuses_of, tripped
 from .proposal.change import Proposal, ProposedChange
 from .question import Answer, Listener, Question, TuningAnswer, TuningOptions
-from .without_runs import write_answer
+from .without_runs import remove_earlier_question, write_answer
 
 if TYPE_CHECKING:
     from stowplan_autoscaling.drills import DrillReport
@@ -35,7 +36,7 @@ if TYPE_CHECKING:
 
     from .present import Present
     from .sources import Inputs
-    from .steps import Prepared
+    from .steps import Prepared, Steps
 
 _LONG_REPLAY: Final = 3600
 """A replay of fewer seconds is over about as soon as an answer without it, which is then not shown first."""
@@ -72,7 +73,8 @@ def plan(
 def answered(question: Question, listener: Listener | None = None) -> Iterator[Answer]:
     """Yield the answer. Its results stay locked until the block ends, since a report is made from the runs on disk.
 
-    Raises as `prepared` and `compare` do. The comparison is incomplete if `question.stop` returned true.
+    Raises as `prepared` and `compare` do. The comparison is incomplete if `question.stop` returned true. The results
+    of an interrupted question hold its early answer, if the listener was shown one.
     """
     if isinstance(question.about, str):
         from .simulation_questions import asked_by_file
@@ -113,7 +115,8 @@ class _Written:
     decided: ComparisonReport | None = None
 
 
-def _has_change(proposal: Proposal) -> bool:
+def has_change(proposal: Proposal) -> bool:
+    """Return whether anything is proposed."""
     return any((proposal.files, proposal.base, proposal.sets, proposal.patches, proposal.migrate))
 
 
@@ -127,20 +130,40 @@ class _Driver:
         """Today's state of a real cluster, on which fixes are tried."""
         self._short_runs: ShortRuns | None = None
         self._shows_present_first = False
-        """Whether the answer without a replay is still to be shown before the replay."""
+        """Whether the answer without a replay is shown before the replay."""
         self._unwritten: ProposedChange | None = None
         """The change whose patches wait for the loader, so that a refused one leaves the earlier patches alone."""
+        self._proposed: ProposedChange | None = None
+        self._early: ComparisonReport | None = None
+        """The answer that was shown before the replay, until the replay is complete."""
+        self._has_simulation = False
+        """Whether the Simulation in the results is that of this question."""
 
     def answer(self) -> Answer:
+        is_interrupted = False
+        try:
+            return self._answer()
+        except KeyboardInterrupt:
+            is_interrupted = True
+            raise
+        finally:
+            if self._early is not None and (is_interrupted or self._question.stop()):
+                if not self._has_simulation:
+                    remove_earlier_question(Path(self._results))
+                write_comparison(self._early, self._results)
+                self._listener.kept_early_answer()
+
+    def _answer(self) -> Answer:
         question = self._question
         if isinstance(question.about, str):
             return self._simulated(_Written(question.about))
-        if not question.replays and _has_change(question.proposal):
+        if not question.replays and has_change(question.proposal):
             message = "describes the cluster as it is; for a fast answer about a change, use --quick"
             raise InputError("--no-replay", "", "", message)
         proposed = ProposedChange(question.proposal, question.third_party, question.texts, self._results)
         if proposed.ends_at_diff and question.drills is None:
             return self._judged(write_answer(proposed, proposed.review("diff"), self._results, self._lock))
+        self._proposed = self._unwritten = proposed
         with self._listener.reading() as report:
             from .steps import Steps
 
@@ -155,16 +178,17 @@ class _Driver:
                 has_drills=question.drills is not None,
                 keeps_recording=question.keeps_recording,
                 narrows=question.quick,
+                on_decided=partial(self._show_review, steps) if self._listener.shows_early_figures else None,
             )
         if isinstance(prepared, ComparisonReport):
             return self._with_predictions(self._judged(prepared), proposed)
-        self._unwritten = proposed
         if prepared.namespaces:
             if small := self._of_narrow(prepared):
                 steps.remove_simulation()
                 return self._with_predictions(self._judged(small), proposed)
             with self._listener.reading() as report:
                 prepared = steps.write_whole(report, keeps_recording=question.keeps_recording)
+        self._has_simulation = True
         self._listener.written(prepared)
         written = _Written(prepared.source, prepared.originals, prepared.decided)
         self._keep_present(prepared)
@@ -252,7 +276,7 @@ class _Driver:
             # If the whole cluster has this flaw too, it is reported with the files that the user can look at.
             return None
         self._write_patches()
-        return self._of_small_run(loaded, self._executor(), prepared.namespaces)
+        return self._before_replay(loaded, self._executor(), prepared.namespaces)
 
     def _write_patches(self) -> None:
         from stowplan_autoscaling.edits.folders import PATCHES_FOLDER
@@ -268,6 +292,7 @@ class _Driver:
             report = self._compared(written.source)
             if not report.is_complete:
                 return self._judged(report)
+            self._early = None
             if written.decided is not None:
                 report = concluded(with_figures(written.decided, report))
                 write_comparison(report, self._results)
@@ -310,7 +335,11 @@ class _Driver:
         question, loaded, executor = self._question, self.loaded(source), self._executor()
         self._results = self._results or f"{loaded.name}-comparison"
         self._write_patches()
-        if question.quick and not self._why_whole and (report := self._of_small_run(loaded, executor)):
+        is_shown = self._listener.shows_early_figures and self._proposed is not None and len(loaded.loaded) > 1
+        is_tried = bool(self._why_whole) or self._early is not None
+        if self._present is not None and self._shows_present_first:
+            self._show_cluster(loaded, self._present)
+        if (question.quick or is_shown) and not is_tried and (report := self._before_replay(loaded, executor)):
             return report
         while True:
             with self._listener.running(loaded, self._results) as progress:
@@ -323,47 +352,74 @@ class _Driver:
                 return report
             loaded = loaded.with_another_seed()
 
-    def _of_small_run(
+    def _before_replay(
         self, loaded: Plan, executor: Executor, namespaces: Collection[str] = ()
     ) -> ComparisonReport | None:
-        """Write and return the answer of the small run, or return None if the rest of the cluster matters."""
-        from stowplan_autoscaling.experiment.small_run.running import NeedsWholeClusterError
+        """Return the answer if the question ends without the whole cluster. Otherwise show what is known so far."""
+        from .first_answer import first_answer
 
-        from .quick import small_answer
-
+        question, is_shown = self._question, self._listener.shows_early_figures
         with self._listener.running(loaded, self._results) as progress:
             self._lock.enter_context(claimed(self._results))
-            try:
-                report = small_answer(self._question, loaded, self._results, executor, progress, namespaces)
-            except NeedsWholeClusterError as error:
-                self._why_whole = str(error)
-                if self._listener.shows_early_figures:
-                    self._listener.note(f"the whole cluster runs, because {error}")
-                return None
-            write_comparison(report, self._results)
-        return report
+            report, self._why_whole = first_answer(
+                question, loaded, self._results, executor, progress, namespaces, is_shown=is_shown
+            )
+            if report is not None and not report.is_complete:
+                write_comparison(report, self._results)
+                return report
+            if question.quick and not self._why_whole:
+                return report
+            if question.quick and is_shown and not question.stop():
+                self._listener.note(f"the whole cluster runs, because {self._why_whole}")
+            if report is not None and is_shown:
+                scope = msgspec.structs.replace(report.scope, reason=self._why_whole)
+                self._show_early(msgspec.structs.replace(report, scope=scope), self._replay_seconds(loaded))
+        return None
 
-    def _preview(self, loaded: Plan, executor: Executor) -> None:
-        """Show the answer of the small run if it has one. The whole cluster decides."""
-        from stowplan_autoscaling.experiment.executors.executor import Silent
-        from stowplan_autoscaling.experiment.small_run.running import NeedsWholeClusterError
+    def _show_review(self, steps: Steps, report: ComparisonReport) -> None:
+        """Show the answer of the review, before the history is read."""
+        from stowplan_autoscaling.experiment.plan import FIRST_SEEDS
 
-        from .quick import small_answer
+        from .first_answer import replay_seconds
 
-        with suppress(NeedsWholeClusterError):
-            report = small_answer(self._question, loaded, self._results, executor, Silent())
-            if report.is_complete:
-                self._listener.early_answer(report)
+        self._write_patches()
+        runs = len(report.candidates) * (self._question.seeds or FIRST_SEEDS)
+        self._show_early(report, replay_seconds(*steps.replay_size(), runs, self._executor()))
 
-    def _preview_cluster(self, loaded: Plan, present: Present) -> None:
+    def _show_cluster(self, loaded: Plan, present: Present) -> None:
         """Show the answer without a replay. If its run fails, the replay says why."""
         from stowplan_autoscaling.experiment.executors.runner import RunFailedError
-        from stowplan_autoscaling.experiment.fixes.trials import without_commands
+        from stowplan_autoscaling.experiment.fixes.patches import write_fix_patches
 
-        with suppress(RunFailedError, InputError):
-            report = self._described(loaded, present)
+        with self._listener.running(loaded, self._results) as progress, suppress(RunFailedError, InputError):
+            progress.step("describing the cluster", 0)
+            report = self._described(loaded, present, progress)
             if report.is_complete:
-                self._listener.early_answer(without_commands(report))
+                report = self._with_tried_fixes(loaded, report, progress)
+                write_fix_patches(report, loaded.first, self._results)
+                self._show_early(report, self._replay_seconds(loaded))
+
+    def _replay_seconds(self, loaded: Plan) -> float:
+        from stowplan_autoscaling.experiment.executors.runner import Runner
+
+        from .first_answer import replay_seconds
+
+        runs = Runner(self._results, loaded.load, self._question.stop).missing(loaded.runs)
+        pods, window = len(loaded.first.of("Pod")), loaded.first.spec.duration / 1e9
+        return replay_seconds(pods, window, len(runs), self._executor())
+
+    def _show_early(self, report: ComparisonReport, replay_seconds: float) -> None:
+        """Show an answer as if it were the last, and write the files that it names."""
+        if report.scope.reason or not report.scope.is_replayed:
+            # The gates need the replay.
+            answer = Answer(report=concluded(report), results=self._results)
+        else:
+            answer = self._with_gates(report)
+        if self._proposed is not None:
+            self._with_predictions(answer, self._proposed)
+        self._early = answer.report
+        self._listener.early_answer(answer.report)
+        self._listener.replay_follows(replay_seconds)
 
     def _run(self, loaded: Plan, executor: Executor, progress: Progress) -> ComparisonReport:
         from stowplan_autoscaling.experiment import compare
@@ -374,11 +430,6 @@ class _Driver:
         self._lock.enter_context(claimed(results))
         # Only the Simulations of real clusters, which have a recording, get provisional figures.
         is_early = self._listener.shows_early_figures and loaded.first.spec.recording is not None
-        if self._present is not None and self._shows_present_first:
-            self._preview_cluster(loaded, self._present)
-            self._shows_present_first = False
-        elif is_early and not self._question.quick and not isinstance(self._question.about, str):
-            self._preview(loaded, executor)
         return compare(
             loaded, results, executor, stop=stop, listener=progress, early=self._listener.note if is_early else None,
             more_rulings=migration_check(loaded, results, executor, stop),
@@ -402,6 +453,12 @@ class _Driver:
 
     def _judged(self, report: ComparisonReport, drills: DrillReport | None = None) -> Answer:
         """Store the final comparison with its outcomes and with what its gates hold against it, and return both."""
+        answer = self._with_gates(report, drills)
+        if report.is_complete:
+            write_comparison(answer.report, self._results)
+        return answer
+
+    def _with_gates(self, report: ComparisonReport, drills: DrillReport | None = None) -> Answer:
         report = concluded(report)
         statuses, limit = statuses_of(report), self._question.cost_limit
         if drills is not None:
@@ -409,7 +466,6 @@ class _Driver:
         met = tripped(statuses, self._question.fail_on)
         if report.is_complete:
             report = msgspec.structs.replace(report, failed_gate=failed_gate(report, met, limit))
-            write_comparison(report, self._results)
         return Answer(
             report=report,
             results=self._results,

@@ -49,7 +49,7 @@ class Question:
     extenders: Mapping[str, ExtenderFunction] | None = None
     all_rows: bool = False
     quick: bool = False
-    """Whether the small run is the answer where it decides."""
+    """Whether the checks or the small run are the answer where they decide."""
     always_rehearses: bool = False
     """Whether a profile's releases are rehearsed even with `quick`, which is the default of spec.change."""
     replays: bool = True
@@ -101,6 +101,12 @@ class Listener:
 
     def early_answer(self, report: ComparisonReport) -> None:
         """Take the answer that needs no whole run, before the whole cluster runs. It needs `shows_early_figures`."""
+
+    def replay_follows(self, seconds: float) -> None:
+        """Take the time that a fast machine needs for the replay after an early answer."""
+
+    def kept_early_answer(self) -> None:
+        """Learn that the question was interrupted, and that its results hold the early answer."""
 
     def early_advice(self, report: TuningReport) -> None:
         """Take the advice from the recorded usage, before anything has checked it. It needs `shows_early_figures`."""

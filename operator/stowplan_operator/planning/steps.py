@@ -43,6 +43,8 @@ from .sources import Cluster, Inputs, Report, Sources, silent
 from .without_runs import answer_from, remove_answer, write_answer
 
 _PRESENT_LOAD: Final = "the load is that of the snapshot, and no peak is known"
+_WITHOUT_HISTORY: Final = 3600
+"""A cluster without a history runs for about this many seconds."""
 _NO_SIMULATION: Final = (
     b"# A small run gave the answer. Without --quick, stowplan plan writes the whole cluster here.\n"
 )
@@ -176,14 +178,21 @@ class Steps:
         )
         return templates_in(files)
 
+    def replay_size(self) -> tuple[int, int]:
+        """Return the pods and the seconds that a replay would have, before the history is read."""
+        pods = sum(value["kind"] == "Pod" for value in self._cluster.objects)
+        return pods, _WITHOUT_HISTORY if self.sources.absence else self.sources.end - self.sources.start
+
     def answer_or_write(
         self, *, ends_at_harm: bool = False, needs_figures: bool = True, has_drills: bool = False,
         keeps_recording: bool = True, narrows: bool = False,
+        on_decided: Callable[[ComparisonReport], None] | None = None,
     ) -> ComparisonReport | Prepared:  # fmt: skip
         """Write and return the comparison if the change needs no run, and the Simulation otherwise.
 
         With `ends_at_harm`, a failed static check is answer enough. Drills always need the Simulation. With
         `narrows`, the Simulation may serve only for a small run, and `write_whole` gives that of the whole cluster.
+        `on_decided` gets the answer of the review at once, if a Simulation is written only for its figures.
         """
         decided = None
         if (review := self._deciding_review(ends_at_harm=ends_at_harm)) is not None:
@@ -192,6 +201,9 @@ class Steps:
             if is_enough and not has_drills:
                 return write_answer(self._proposed, review, self._results, self._lock)
             decided = answer_from(self._proposed, review)
+            if on_decided is not None and not has_drills:
+                self._claim()
+                on_decided(decided)
         if narrows and decided is None and not has_drills and (narrow := self._write_narrow()):
             return narrow
         written = self.write_whole(self._report, keeps_placement=has_drills, keeps_recording=keeps_recording)

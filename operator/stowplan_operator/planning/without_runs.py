@@ -35,12 +35,16 @@ def write_answer(proposed: ProposedChange, review: Review, results: str, lock: E
     lock.enter_context(claimed(results))
     claim_directory(results)
     proposed.write_patches(results)
-    root = Path(results)
+    remove_earlier_question(Path(results))
+    write_comparison(answer, results)
+    return answer
+
+
+def remove_earlier_question(root: Path) -> None:
+    """Remove the answer and the Simulation of an earlier question. The runs of the unchanged cluster stay."""
     remove_answer(root, 0)
     shutil.rmtree(root / DATA, ignore_errors=True)
     (root / SIMULATION_FILE).unlink(missing_ok=True)
-    write_comparison(answer, results)
-    return answer
 
 
 def remove_answer(root: Path, seeds: int) -> None:

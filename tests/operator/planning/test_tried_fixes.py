@@ -80,11 +80,11 @@ def test_the_edit_for_a_change_runs_on_top_of_it(tmp_path):
     assert [set_argument(edit) for edit in found.edits] == ["nodepool/work:max=6"]
 
 
-def test_a_provisional_answer_has_no_command(tmp_path):
+def test_the_early_answer_has_its_tried_command_too(tmp_path):
     provisional, _, final = priced_clusters.plan(tmp_path, capped()).partition("the whole cluster runs now")
     assert "Pending" in provisional
     assert "Raise the maximum size" in final
-    assert "--set" not in provisional
+    assert "--set" in provisional
     assert "--set" in final
 
 

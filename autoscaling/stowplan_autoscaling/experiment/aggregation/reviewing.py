@@ -64,6 +64,7 @@ def review_of(plan: Plan, changed: Mapping[str, Changes]) -> Review | None:
 def with_rollouts(review: Review, plan: Plan, changed: Mapping[str, Changes], found: Mapping[Cell, Measures]) -> Review:
     """Return the review with the rebuilt cluster and the next release, once all runs have shown their peaks."""
     from stowplan_autoscaling.experiment.checks.rebuilt import may_crowd_out_jobs, rebuilt_findings
+    from stowplan_autoscaling.experiment.checks.recorded_peaks import rebuilt_at_recorded_peaks
     from stowplan_autoscaling.experiment.checks.rollout import Releases, dropped_replicas, rollout_findings
 
     if not plan.rehearses or any(cell not in found for cell in plan.cells):
@@ -86,7 +87,8 @@ def with_rollouts(review: Review, plan: Plan, changed: Mapping[str, Changes], fo
             if inputs not in plan.rehearsed and all(map(is_exercised, records)) and not may_crowd_out:
                 plan.rehearsed[inputs] = rollout_findings(before, after, changes.workloads)
             elif inputs not in plan.rehearsed:
-                plan.rehearsed[inputs] = rebuilt_findings(before, after, changes)
+                at_recorded_peaks = rebuilt_at_recorded_peaks(plan, name, changes)
+                plan.rehearsed[inputs] = at_recorded_peaks or rebuilt_findings(before, after, changes)
             rollouts = plan.rehearsed[inputs]
             findings += rollouts.hanging
             slowed += [*dropped_replicas(before, after, review.diff_of(name)), *rollouts.slowed]

@@ -78,13 +78,6 @@ def with_tried_fixes(report: ComparisonReport, runs: ShortRuns, progress: Progre
     return report
 
 
-def without_commands(report: ComparisonReport) -> ComparisonReport:
-    """Return the report of a cluster as a provisional answer shows it, before any edit has run."""
-    (cluster,) = narrowed(report).candidates
-    findings = tuple(replace(found, edits=()) for found in cluster.findings)
-    return replace(report, candidates=(replace(cluster, findings=findings),))
-
-
 def _shown(report: ComparisonReport, candidate: CandidateReport) -> list[Finding]:
     """Return the findings of a candidate that the answer shows with their fix."""
     selected = next(one.findings for one in narrowed(report).candidates if one.name == candidate.name)

@@ -29,7 +29,7 @@ from .small_changes import is_priced_by_requests, scope_sentence
 from .transitions import present_cost, remaining_nodes, transition_line
 from .verdict import COST_DOUBTS, Verdict, cost_of, is_open
 
-_BY_REQUESTS: Final = "The change is priced by its requests, and not by whole nodes."
+_BY_REQUESTS: Final = "The change is priced by its requests, and may add or remove no node."
 _SETTLES: Final = "The simulated autoscaler changes today's nodes even without this change."
 _BEHIND_HARM: Final = frozenset({"sidecars", "no-autoscaler"})
 """These notes say why pods find no room, so an answer about harm shows them too."""

@@ -23,6 +23,7 @@ from .failed_gate import gate_step
 from .growth import multiplies_load
 from .payback import measured_saving
 from .repeating import Asked
+from .small_changes import awaits_cost
 from .verdict import Outcome, Verdict, outcome_of
 
 _ENOUGH_SEEDS: Final = 8
@@ -57,6 +58,8 @@ def _step(report: ComparisonReport, verdict: Verdict, asked: Asked, correction: 
         return _to_correct(correction, asked, is_load=is_load)
     if Outcome.NOT_EVALUATED in outcomes:
         return _to_evaluate(report, asked)
+    if awaits_cost(report):
+        return "let the whole replay finish, to learn the cost", ""
     if report.failed_gate is not None:
         return gate_step(report.failed_gate), ""
     if is_load:

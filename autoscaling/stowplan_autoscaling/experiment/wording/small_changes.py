@@ -13,12 +13,19 @@ def is_priced_by_requests(candidate: CandidateReport, cost: Difference) -> bool:
     return candidate.priced_by == "requests" and bool(cost.median) and not cost.is_noise
 
 
+def awaits_cost(report: ComparisonReport) -> bool:
+    """Return whether this is the early answer of a small run that left the price to the whole cluster."""
+    return not report.scope.is_whole_cluster and bool(report.scope.reason)
+
+
 def scope_sentence(report: ComparisonReport) -> str:
     """Say which workloads a small run had, or why the whole cluster ran in its place."""
     scope = report.scope
     if scope.is_whole_cluster:
         return sentence(f"the whole cluster ran, because {scope.reason}") if scope.reason else ""
     ran = f"Only {some_of([Key.parse(name).path for name in scope.workloads])} ran"
+    if awaits_cost(report):
+        return f"{ran}. That gives no cost, because {scope.reason}."
     if any("cost" in found.unknown_metrics and report.rulings_of(found.name, "harm") for found in report.candidates):
         return f"{ran}, which shows the harm but not the cost."
     return f"{ran}, since the other workloads do not matter."

@@ -40,6 +40,7 @@ from .profiles import no_saving_sentences
 from .restarts import bill_sentences
 from .side_effects import side_effects
 from .sizes import requests_sentence
+from .small_changes import awaits_cost
 
 COST_DOUBTS: Final[dict[CostDoubt, str]] = {
     "": "",
@@ -64,6 +65,7 @@ class Outcome(Enum):
         self.word, self.badge = word, badge
 
 
+_COST_FOLLOWS: Final = "The cost needs the whole replay."
 _IN_GENERAL: Final = {
     Outcome.CAUTION: "the change has a side effect that lasts",
     Outcome.HARM: "a workload would get less than it needs",
@@ -132,6 +134,9 @@ def outcomes_verdict(report: ComparisonReport) -> Verdict:
 
 
 def _of_alternatives(report: ComparisonReport, subjects: Sequence[Subject]) -> Verdict:
+    if awaits_cost(report):
+        outcomes = outcomes_verdict(report)
+        return Verdict([*outcomes.sentences, _COST_FOLLOWS], outcomes.badge)
     for best in subjects:
         if (name := best.candidate.name) == report.verdict.recommended and report.is_complete:
             outcome = outcome_of(best)
@@ -258,6 +263,8 @@ def _saving_despite_outages(subject: Subject) -> str:
 def _effect(subject: Subject) -> str:
     """Return the sentence on the cost or, if that stays, on what else the change does."""
     report, candidate = subject.report, subject.candidate
+    if awaits_cost(report):
+        return _COST_FOLLOWS
     cost = subject.difference(parts.MONTHLY)
     rebuilt = report.review.rebuilt_of(candidate.name) if report.review else None
     later = sentence(later_cost(rebuilt)) if rebuilt and rebuilt.costs_more else ""
