@@ -22,7 +22,7 @@ def main(report: str) -> None:
             sys.exit(f"{report} has no node map")
         height = box["y"] + box["height"] + 8
         path = Path(__file__).parent / "images" / "report.png"
-        page.screenshot(path=path, clip={"x": 0, "y": 0, "width": WIDTH, "height": height})
+        page.screenshot(path=path, full_page=True, clip={"x": 0, "y": 0, "width": WIDTH, "height": height})
         browser.close()
 
 

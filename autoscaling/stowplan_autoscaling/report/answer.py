@@ -56,14 +56,17 @@ def answer_section(
     chart: Child = None,
     colours: Mapping[str, str] | None = None,
     picture: Picture = _NO_PICTURE,
+    is_picture_last: bool = False,
 ) -> Markup:
     """Return an answer as a section, followed by `more`.
 
-    The `picture` follows the untitled blocks, and the `chart` follows that, beside any lists. A name in a table gets a
-    dot if it is in `colours`.
+    The `picture` follows the untitled blocks, or with `is_picture_last` all that are not folded. The `chart` follows
+    that, beside any lists. A name in a table gets a dot if it is in `colours`.
     """
     blocks, dots = answer.unfolded, colours or {}
     top = list(takewhile(lambda each: isinstance(each, Paragraph) or not each.title, blocks))
+    if is_picture_last:
+        top = blocks
     lists = list(takewhile(lambda each: isinstance(each, Listing), blocks[len(top) :]))
     left = tag("div", [_unfolded(each, dots, picture.findings) for each in lists]) if lists else None
     return tag(
@@ -119,9 +122,15 @@ def badge(status: Cell) -> Markup:
 
 def _unfolded(block: Block, colours: Mapping[str, str], findings: Sequence[str] = ()) -> Child:
     if isinstance(block, Paragraph):
-        before = [badge(block.badge), " "] if block.badge else None
+        before: Child = None
+        style: str = block.role
+        if block.badge and block.role == "headline":
+            # A headline states the outcome itself, so it takes only the colour of the badge.
+            style = f"headline {block.badge.tone}".rstrip()
+        elif block.badge:
+            before = [badge(block.badge), " "]
         after = [" ", tag("a", block.link[0], href=f"#{block.link[1]}")] if block.link else None
-        return [tag("p", before, with_code(block.text), after, class_=block.role), _command(block.command)]
+        return [tag("p", before, with_code(block.text), after, class_=style), _command(block.command)]
     if isinstance(block, Table):
         return [tag("h3", block.title) if block.title else None, _first_rows(block, colours)]
     if isinstance(block, FindingList):

@@ -44,9 +44,9 @@ def build(comparison: ComparisonReport, backtest: Backtest, documents: Documents
     return section(
         "backtest",
         "Backtest",
-        f"How well the simulation of {comparison.baseline} reproduces what the cluster did: the totals, then the "
+        "How well the simulation without a change reproduces what the cluster did: the totals, then the "
         "replica-hours of the workloads that are furthest off. Differences below the error are inconclusive.",
-        legend(key(palette.RECORDED, "recorded", "pale"), key(colour, f"predicted ({comparison.baseline})", "line")),
+        legend(key(palette.RECORDED, "recorded", "pale"), key(colour, "predicted", "line")),
         tag("div", panels, class_="grid wide"),
         table(["figure", "recorded", "predicted", "error"], rows, label="Backtest"),
     )

@@ -28,7 +28,7 @@ def build(comparison: ComparisonReport, charts: Charts) -> Markup:
     first = cost_tables.shown_candidate(comparison)
     candidates = sorted(comparison.candidates, key=lambda each: each is not first)
     shown = [Tab(each.name, _tables(comparison, each, is_first=each is first)) for each in candidates]
-    changes = f" Changes against {comparison.baseline} are in brackets." * (len(shown) > 1)
+    changes = f' Differences from "{comparison.baseline}" are in brackets.' if len(shown) > 1 else ""
     box = tag("input", type="checkbox", class_="share-out")
     share_out = tag("p", tag("label", box, " Share out the unallocated cost, in proportion to each row's own"))
     return section(

@@ -110,8 +110,9 @@ def build(comparison: ComparisonReport, folder: Path, runs: Sequence[CandidateRu
     resources = {name: title for name, title in _RESOURCES.items() if has_gpus or name != "gpus"}
     content = tag(
         "div",
+        tag("h3", "The nodes at one moment"),
         _controls(titles, first, resources, list(findings)),
-        _introduction(),
+        _introduction(has_prices=any(node.monthly is not None for node_map in maps for node in node_map.nodes)),
         _usage_legend(),
         _namespace_legend(colours, {pod.namespace for node_map in maps for pod in node_map.pods}),
         tag("div", class_="map-body"),
@@ -310,12 +311,13 @@ def _namespace_legend(colours: Mapping[str, str], present: set[str]) -> Markup:
     return tag("div", legend(title, buttons, usage), class_="map-by-namespace")
 
 
-def _introduction() -> Markup:
+def _introduction(*, has_prices: bool) -> Markup:
     """Return the line above the map. The script says which moment it is, and hides what does not apply."""
     grouped = f" Above {GROUPED_ABOVE} nodes, alike ones share a tile, with their number below it."
     return tag(
         "p",
         tag("span", class_="map-when"),
+        " The costs on the map are those of this one moment, and not an average." if has_prices else None,
         tag("span", grouped, class_="map-grouped"),
         " ",
         tag("b", class_="map-status", role="status"),

@@ -32,6 +32,7 @@ def build(comparison: ComparisonReport, chart: Child = None, picture: Picture | 
         folded("Goals", len(comparison.goals), html_of(goal_blocks(comparison, comparison.goals))),
         chart=chart,
         picture=picture or Picture(),
+        is_picture_last=comparison.review is not None and len(comparison.candidates) > 1,
         colours={labels.get(name, name): colour for name, colour in palette.of_candidates(comparison).items()},
     )
 

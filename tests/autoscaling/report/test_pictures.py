@@ -21,6 +21,7 @@ from .opened_pages import NARROW, WIDE, opened
 
 pytestmark = pytest.mark.slow
 
+SIDES = {"current": "Without", "proposed": "With the change"}
 FILLS = """side => Array.from(document.querySelectorAll(`[data-side="${side}"] .tile`), tile => [
   tile.dataset.name, Number(tile.dataset.nodes), Number(tile.dataset.allocatable),
   Array.from(tile.querySelectorAll('.tank i')).reduce((sum, block) => sum + parseFloat(block.style.height), 0)])"""
@@ -160,16 +161,25 @@ def test_two_runs_stand_side_by_side_and_harm_opens_the_worst_moment(browser, ch
         assert page.locator("[data-moment][aria-pressed=true]").inner_text() == "Worst"
         left, right = (box.bounding_box() for box in page.locator(".total").all())
         assert (left["y"], left["x"] < right["x"]) == (right["y"], True)
-        assert [page.locator(f"[data-side={side}] .waiting").count() for side in ("current", "proposed")] == [0, 1]
-        assert page.locator("[data-side=current] .broken").count() == 0
-        assert page.locator("[data-side=proposed] .tank .broken").count() == 3
+        assert [page.locator(f"[data-side='{side}'] .waiting").count() for side in SIDES.values()] == [0, 1]
+        assert page.locator("[data-side=Without] .broken").count() == 0
+        assert page.locator("[data-side='With the change'] .tank .broken").count() == 3
         page.locator(".waiting").click()
         assert "Insufficient cpu" in page.locator(".map-details").inner_text()
         page.get_by_role("button", name="End", exact=True).click()
         for candidate in changed.comparison.candidates:
             with (changed.folder / candidate.runs[0].folder / "series/nodes.csv").open() as file:
                 last = {row["node"]: float(row["cpu_requested"]) for row in csv.DictReader(file)}
-            assert drawn(page, candidate.name) == pytest.approx(last, rel=1e-4)
+            assert drawn(page, SIDES[candidate.name]) == pytest.approx(last, rel=1e-4)
+
+
+def test_the_change_its_table_and_its_next_step_come_before_the_map(changed):
+    page = changed.page.read_text()
+    parts = ('<p class="headline bad">Harm: ', ">Change<", ">With the change<", ">Next: ", 'id="nodes"')
+    places = [page.index(part) for part in parts]
+    assert places == sorted(places)
+    assert "those of this one moment" in page
+    assert re.findall(r">(?:current|proposed)\b", page) == []
 
 
 def test_the_cost_over_time_of_a_run_has_the_means_of_its_table(changed):

@@ -1,0 +1,23 @@
+"""Name the two sides of a change as the table of its answer does."""
+
+from __future__ import annotations
+
+from typing import Final
+
+from msgspec.structs import replace
+
+from stowplan_autoscaling.experiment.comparison import ComparisonReport
+from stowplan_autoscaling.experiment.wording.labels import with_labels
+
+_WITHOUT: Final = "Without"
+_WITH: Final = "With the change"
+
+
+def with_side_names(comparison: ComparisonReport) -> ComparisonReport:
+    """Return the comparison of one change with its sides renamed for display, and any other as it is."""
+    if comparison.review is None or len(comparison.candidates) != 2:
+        return comparison
+    labels = {candidate.name: _WITHOUT if candidate.is_baseline else _WITH for candidate in comparison.candidates}
+    named = with_labels(comparison, labels)
+    differences = tuple(replace(difference, baseline=_WITHOUT) for difference in named.differences)
+    return replace(named, baseline=_WITHOUT, differences=differences)
