@@ -1,5 +1,5 @@
-"""A cluster in virtual time: reads what a cluster looks like, runs the scheduler core on it, reports what happened.
+"""Simulate a cluster and its autoscalers in virtual time, and turn the runs into verdicts, advice and reports.
 
-The scheduler in here is ``stowplan_scheduler`` itself, not a model of it. The only IO of this package is reading its
-inputs.
+The simulated scheduler is ``stowplan_scheduler`` itself. The package reads inputs, writes results and patches, and
+starts processes for its runs, but contacts neither a Kubernetes API server nor Prometheus.
 """

@@ -1,1 +1,1 @@
-"""Checks of a Simulation that need more than its models: references, objects, pools and prices."""
+"""Check that the parts of a Simulation fit together, such as a fault and the node pool that it names."""
