@@ -37,19 +37,46 @@ _ENTRY_POINTS: Final = (
 )
 
 
-def _help_texts(context: click.Context) -> str:
-    """The help of a command and of those below it."""
-    command = context.command
-    text = f"## {context.command_path}\n\n```text\n{command.get_help(context)}\n```\n\n"
+def _help_texts(context: click.Context, listed_under: dict[str, str]) -> str:
+    """Return the help of a command and of those below it. `listed_under` has the first command with each group."""
+    command, path = context.command, context.command_path
+    paragraphs, links = [], []
+    for paragraph in command.get_help(context).split("\n\n"):
+        first = listed_under.setdefault(paragraph, path)
+        title, _, options = paragraph.partition(":\n  -")
+        if first != path and "\n" in options:
+            links.append(f'The options "{title}" are those of [`{first}`](#{first.replace(" ", "-")}).\n\n')
+        else:
+            paragraphs.append(paragraph)
+    shown = "\n\n".join(paragraphs)
+    text = f"## {path}\n\n```text\n{shown}\n```\n\n{''.join(links)}"
     for name in command.list_commands(context) if isinstance(command, click.Group) else ():
-        text += _help_texts(click.Context(command.get_command(context, name), context, name))
+        text += _help_texts(click.Context(command.get_command(context, name), context, name), listed_under)
     return text
 
 
 def _commands() -> str:
     context = click.Context(cli, None, "stowplan", terminal_width=100, **cli.context_settings)
     ask_for_full_help(context)
-    return _help_texts(context)[:-1]
+    return _help_texts(context, {})[:-1]
+
+
+def _simulation_fields() -> str:
+    """Return the table of fields, in which a mapping that has the same fields as an earlier one refers to it."""
+    rows = reference_text().splitlines()
+    lines, rows = rows[:2], rows[2:]
+    first_with: dict[tuple[str, ...], str] = {}
+    while rows:
+        row = rows.pop(0)
+        path = row.split("`")[1]
+        below = re.compile(rf"\| `{re.escape(path)}(?:\[\])?\.(.*)")
+        fields = tuple(match[1] for match in map(below.match, rows) if match)
+        first = first_with.setdefault(fields, path)
+        if len(fields) > 1 and first != path:
+            row = f"{row.removesuffix('|')}It has the fields of `{first}`. |"
+            del rows[: len(fields)]
+        lines.append(row)
+    return "\n".join(lines) + "\n"
 
 
 def _python_api() -> str:
@@ -60,18 +87,25 @@ def _python_api() -> str:
     for name in (*_ENTRY_POINTS, *sorted(set(released) - set(_ENTRY_POINTS))):
         module = importlib.import_module(name)
         text += f"\n## {name}\n\n{_summary(module)}\n\n| Name | What it is |\n|---|---|\n"
-        for each in sorted({*released.get(name, ()), *getattr(module, "__all__", ())}):
-            text += f"| `{each}` | {_summary(getattr(module, each))} |\n"
+        constants = []
+        for member in sorted({*released.get(name, ()), *getattr(module, "__all__", ())}):
+            summary = _summary(getattr(module, member))
+            if summary is None:
+                constants.append(f"`{member}`")
+            else:
+                text += f"| `{member}` | {summary} |\n"
+        if constants:
+            text += f"| {', '.join(constants)} | Constants or type aliases. |\n"
     return text
 
 
-def _summary(value: object) -> str:
-    """The first paragraph of a docstring of ours, as the text of a table cell."""
+def _summary(value: object) -> str | None:
+    """The first paragraph of a docstring of ours, as the text of a table cell. None for a constant or an alias."""
     value = getattr(value, "__wrapped__", value)
     home = value.__name__ if inspect.ismodule(value) else getattr(value, "__module__", "")
     is_code = inspect.ismodule(value) or inspect.isclass(value) or inspect.isfunction(value)
     if not is_code or not home.startswith("stowplan"):
-        return "A constant or a type alias."
+        return None
     text = " ".join((value.__doc__ or "").partition("\n\n")[0].split())
     return re.sub(r"(`[^`]*`)|([<\[])", lambda found: found[1] or f"&#{ord(found[2])};", text).replace("|", "\\|")
 
@@ -84,7 +118,7 @@ PAGES: Final[dict[str, tuple[str, Callable[[], str]]]] = {
         "NodePool fields",
         lambda: f"{reference_text(NodePool)}\n{reference_text(NodePool, 'status')}",
     ),
-    "simulation-fields.md": ("Simulation fields", reference_text),
+    "simulation-fields.md": ("Simulation fields", _simulation_fields),
     "scaling-test-fields.md": ("ScalingTest fields", lambda: reference_text(ScalingTest)),
     "findings.md": ("Findings", findings_text),
     "gaps.md": ("Gaps", gaps_text),
