@@ -1,4 +1,4 @@
-"""The members of a recording's zip archive, as docs/snapshot.md describes them.
+"""The members of a recording's zip archive, as docs/reference/input-files.md describes them.
 
 Series are stored under the names of `Signal` and of LongHistory's fields, so those names are part of the format. A
 reader skips a name that it does not know, and finds no series for a name that the writer did not know.

@@ -25,7 +25,7 @@ CODES: Final = {
     SYMPTOM: Code(
         when="The snapshot of `stowplan plan` shows a failing container, a pod that has been unready for 20 minutes, "
         "or another of these states that has lasted ten minutes, and no run finds its cause. Events start it only "
-        "[with an effect](../snapshot.md#events). Only the baseline has this finding.",
+        "[with an effect](rules/causes.md#events). Only the baseline has this finding.",
         causes={
             "pending": Cause(title=_PODS + " stuck in Pending", fault=faults.NO_NODE),
             "no-scale-up": Cause(
