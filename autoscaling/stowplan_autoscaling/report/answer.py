@@ -123,7 +123,7 @@ def badge(status: Cell) -> Markup:
 def _unfolded(block: Block, colours: Mapping[str, str], findings: Sequence[str] = ()) -> Child:
     if isinstance(block, Paragraph):
         before: Child = None
-        style: str = block.role
+        style = f"{block.role} apart" if block.is_apart else block.role
         if block.badge and block.role == "headline":
             # A headline states the outcome itself, so it takes only the colour of the badge.
             style = f"headline {block.badge.tone}".rstrip()

@@ -53,8 +53,7 @@ def page_of(comparison: ComparisonReport, folder: Path, advice: TuningReport | N
     places = {name: place for place, name in enumerate(palette.of_candidates(comparison))}
     ordered = sorted(comparison.candidates, key=lambda one: places[one.name])
     comparison = replace(comparison, candidates=tuple(ordered))
-    # The answer names its sides itself, and the advice of `tune` refers to its candidates by their stored names.
-    stored = comparison
+    # The advice of `tune` refers to its candidates by their stored names.
     if advice is None:
         comparison = with_side_names(comparison)
     runs = load_runs(comparison, folder)
@@ -66,7 +65,7 @@ def page_of(comparison: ComparisonReport, folder: Path, advice: TuningReport | N
     picture = node_map.build(comparison, folder, runs)
     chart = None if comparison.nodes else before_and_after(comparison, documents)
     sections = [
-        ("verdict", "Verdict", verdict.build(names.view(stored), None if advice else chart, picture)),
+        ("verdict", "Verdict", verdict.build(comparison, None if advice else chart, picture)),
         ("costs", "Who costs what", costs.build(comparison, charts)),
         ("time", "Over time", timeline.build(comparison, runs, documents)),
         ("pending", "Pending", pending.build(comparison, runs, pods, documents)),

@@ -191,14 +191,14 @@ def _overlay_words(curves: dict[str, CurveReport]) -> str:
     parts: list[str] = []
     for name, curve in curves.items():
         mean = sum(curve.median) / len(curve.median)
-        parts.append(f"{name} {short(mean, curve.unit)}")
+        parts.append(f"{short(mean, curve.unit)} ({name})")
     return f"mean over time: {listed(parts, len(palette.CANDIDATES))}."
 
 
 def _share_words(comparison: ComparisonReport, metric: str) -> str:
     """Not the mean of the curve, in which an hour of one node would count as much as one of a hundred."""
     parts = [
-        f"{one.name} {short(one.metrics[metric].median, 'share')}"
+        f"{short(one.metrics[metric].median, 'share')} ({one.name})"
         for one in comparison.candidates
         if metric in one.metrics
     ]

@@ -15,7 +15,7 @@ _WITH: Final = "With the change"
 
 def with_side_names(comparison: ComparisonReport) -> ComparisonReport:
     """Return the comparison of one change with its sides renamed for display, and any other as it is."""
-    if comparison.review is None or len(comparison.candidates) != 2:
+    if comparison.review is None or comparison.has_own_goals or len(comparison.candidates) != 2:
         return comparison
     labels = {candidate.name: _WITHOUT if candidate.is_baseline else _WITH for candidate in comparison.candidates}
     named = with_labels(comparison, labels)

@@ -41,7 +41,7 @@ def test_shares_are_weighted_as_the_metrics_are_and_curves_of_cost_have_commitme
     (today,) = report.candidates
     said = re.findall(r"general: on average ([\d.]+)% requested", page)[0]
     assert float(said) / 100 == pytest.approx(today.metrics["requested.cpu"].median, abs=0.01)
-    assert f"added up over the run: today {100 * today.metrics['requested.cpu'].median:.1f}%" in page
+    assert f"added up over the run: {100 * today.metrics['requested.cpu'].median:.1f}% (today)" in page
     assert set(next(curve.median for curve in today.curves if curve.name == "cost")) == {20}
     assert "20 USD/h at the end" in page
 
