@@ -59,6 +59,13 @@ def test_the_example_of_init_runs(installed, tmp_path):
 
 
 @pytest.mark.slow
+@pytest.mark.further_case
+def test_the_command_that_init_prints_gets_a_clear_answer(installed, tmp_path):
+    _, command = installed("stowplan init shop", tmp_path).split("Next: ")
+    assert installed(command, tmp_path).startswith("Use packing: it saves")
+
+
+@pytest.mark.slow
 def test_the_wheel_has_every_example_that_the_manual_names(installed, repository, tmp_path):
     installed("stowplan init --examples; stowplan init --examples", tmp_path)
     manual = "".join(page.read_text(encoding="utf-8") for page in (repository / "docs").rglob("*.md"))

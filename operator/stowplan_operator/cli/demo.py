@@ -21,7 +21,7 @@ from .options.types import folder
 def demo(ctx: click.Context, results: str, duration: str) -> None:
     """Simulate half a day of a bookshop under Karpenter: does bin-packing its batch Jobs save money?
 
-    This runs `stowplan compare` on the Simulation that `stowplan init` writes, and takes a few
+    This runs `stowplan compare` on a larger Simulation than `stowplan init` writes, and takes a few
     minutes. For an answer in seconds, run `stowplan plan --example`.
     """
     click.echo(

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Collection
+from collections.abc import Collection, Mapping
 from pathlib import Path
 from typing import Final
 
@@ -54,20 +54,23 @@ def example_change(*, quiet: bool) -> str:
 
 def write_example(directory: Path) -> None:
     """Copies the example. A file that is there with other content is never overwritten. Raises BadInput, Failure."""
-    _copy(example_directory(), FILES, directory)
+    sources = {name: example_directory() / name for name in FILES}
+    # The bookshop's own Simulation is a whole day, which takes minutes to compare.
+    sources["simulation.yaml"] = example_directory() / "starter.yaml"
+    _copy(sources, directory)
 
 
 def write_all_examples(directory: Path) -> None:
     """Copy all files that the manual's commands read, and overwrite none. Raises BadInput, Failure."""
     source = example_directory().parent
-    names = [path.relative_to(source) for path in sorted(source.rglob("*")) if path.is_file() and path.suffix != ".pyc"]
-    _copy(source, names, directory)
+    paths = [path for path in sorted(source.rglob("*")) if path.is_file() and path.suffix != ".pyc"]
+    _copy({str(path.relative_to(source)): path for path in paths}, directory)
 
 
-def _copy(source: Path, names: Collection[str | Path], directory: Path) -> None:
+def _copy(sources: Mapping[str, Path], directory: Path) -> None:
     from stowplan_autoscaling.inputs.formats.atomic import replacing
 
-    contents = {directory / name: (source / name).read_bytes() for name in names}
+    contents = {directory / name: source.read_bytes() for name, source in sources.items()}
     try:
         for path, data in contents.items():
             if path.exists() and (not path.is_file() or path.read_bytes() != data):

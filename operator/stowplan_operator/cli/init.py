@@ -29,4 +29,4 @@ def init(directory: str, *, examples: bool = False) -> None:
     write_example(Path(directory))
     simulation = shlex.quote(str(Path(directory, FILES[0])))
     click.echo(one_line(f"Wrote {', '.join(str(Path(directory, name)) for name in FILES)}."))
-    click.echo(one_line(f"Next: stowplan compare -f {simulation} --duration 6h"))
+    click.echo(one_line(f"Next: stowplan compare -f {simulation}"))
