@@ -66,7 +66,7 @@ def test_every_front_end_agrees_with_the_stored_outcome(finished, tmp_path):
     plan, results, _ = finished
     results = shutil.copytree(results, tmp_path / "out")
     seen = set()
-    for seed in range(16):
+    for seed in range(36, 52):
         rng = random.Random(seed)
         with_random_figures(plan, results, rng)
         gates_harm, gates_cost = bool(seed & 1), bool(seed & 2)
