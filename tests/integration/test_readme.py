@@ -22,6 +22,23 @@ ELSEWHERE = ("make demo", "make test", "pip install", "docker build", "IMAGE=")
 PLAN = "stowplan plan --no-prometheus --seeds 1 -j1 --no-report -o json"
 PATCHES, UNDO = "stowplan-plan/patches/scheduler-name", "stowplan-plan/undo-manifests"
 DEFAULT = "default-scheduler"
+CHANGE = "-f pack.yaml --set nodepool/batch:consolidateAfter=5m"
+POOL = """
+apiVersion: karpenter.sh/v1
+kind: NodePool
+metadata: {name: batch}
+spec:
+  disruption: {consolidationPolicy: WhenEmpty, consolidateAfter: 30m}
+  limits: {cpu: "40"}
+  template:
+    spec:
+      expireAfter: Never
+      nodeClassRef: {group: karpenter.k8s.aws, kind: EC2NodeClass, name: default}
+      requirements:
+      - {key: node.kubernetes.io/instance-type, operator: In, values: [m5.xlarge]}
+      - {key: karpenter.sh/capacity-type, operator: In, values: [on-demand]}
+      taints: [{key: dedicated, value: batch, effect: NoSchedule}]
+"""
 
 
 class Reader:
@@ -44,7 +61,7 @@ class Reader:
         (self.folder / "pack.yaml").write_text(planned)
         (self.folder / "karpenter.yaml").write_text(POOL_DEFINITION)
         self.run("kubectl apply -f karpenter.yaml; kubectl wait --for=condition=Established -f karpenter.yaml")
-        self.cluster.kubectl("apply", "-f", "-", stdin=planned.split("---\n")[-1].replace(": 5m", ": 30m"))
+        self.cluster.kubectl("apply", "-f", "-", stdin=POOL)
         self.run("kubectl create namespace images")
         labels = {"app": "resize"}
         cores = int(self.cluster.kubectl.get("nodes")["items"][0]["status"]["allocatable"]["cpu"])
@@ -88,7 +105,8 @@ def test_the_file_of_the_readme_is_planned_applied_seen_and_undone(rig, reposito
     prose = re.sub(r"^```console\n.*?^```", "", readme, flags=re.DOTALL | re.MULTILINE)
     commands = re.findall(r"^    ((?:make|pip|docker|helm|kubectl|stowplan) .*|IMAGE=.*)", prose, re.MULTILINE)
     commands = [command for command in commands if not command.startswith(ELSEWHERE)]
-    assert [command.split()[0] for command in commands] == ["helm", "helm", "kubectl"]
+    assert [command.split()[0] for command in commands] == ["helm", "helm", "kubectl", "kubectl"]
+    assert f"stowplan plan --example {CHANGE}" in readme
     # There is no Prometheus here. tests/gitops/test_without_scheduler.py runs the review itself.
     (tmp_path / "review.yaml").write_text("simulations: {live: {enabled: true}}\n")
     (tmp_path / "deploy").symlink_to(repository / "deploy")
@@ -100,14 +118,15 @@ def test_the_file_of_the_readme_is_planned_applied_seen_and_undone(rig, reposito
         for node in cluster.kubectl.get("nodes")["items"]:
             cluster.api.patch(node, {"status": {"nodeInfo": {"kubeletVersion": f"v1.{minor}.0"}}}, subresource="status")
 
-        answer = reader.run(f"{PLAN} -f pack.yaml")
+        answer = reader.run(f"{PLAN} {CHANGE}")
         assert ("namespaceProfiles.enabled" in answer) == has_policy, answer
         assert ("route-not-available" in answer) == (not has_policy), answer
         if not has_policy:
-            assert "route-not-available" not in reader.run(f"{PLAN} -f pack.yaml --patch {PATCHES}")
+            assert "route-not-available" not in reader.run(f"{PLAN} {CHANGE} --patch {PATCHES}")
             commands = [command.replace(" --set namespaceProfiles.enabled=true", "") for command in commands]
         for command in commands:
             reader.run(command)
+        reader.apply("stowplan-plan/patches/proposed")
         cluster.wait("pack", Ready="True")
         assert "This cluster costs" in reader.run("stowplan plan --no-replay --results today")
 
@@ -127,7 +146,7 @@ def test_the_file_of_the_readme_is_planned_applied_seen_and_undone(rig, reposito
         assert (row["PLACED"], row["PENDING"], row["NODES"]) == ("3", "0", str(reader.work()["nodes"]))
         assert int(row["FULL%"]) >= 25
 
-        assert json.loads(reader.run(f"{PLAN} -f pack.yaml"))["review"]["unappliedEdits"] == 0
+        assert json.loads(reader.run(f"{PLAN} {CHANGE}"))["review"]["unappliedEdits"] == 0
         assert ("routingPolicy" in (tmp_path / "stowplan-plan/data/cluster.json").read_text()) == has_policy
         undo = json.loads(reader.run(f"{PLAN} --patch {UNDO}"))["review"]["undo"]
         assert undo["undone"] == undo["edits"] == (2 if has_policy else 3)
