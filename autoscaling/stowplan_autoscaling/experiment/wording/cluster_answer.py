@@ -5,7 +5,7 @@ from __future__ import annotations
 import shlex
 from collections.abc import Iterator, Sequence
 from dataclasses import replace
-from typing import Final
+from typing import Final, NamedTuple
 
 from stowplan_autoscaling.experiment.amounts import counted, money
 from stowplan_autoscaling.experiment.comparison import ComparisonReport, Finding
@@ -57,12 +57,13 @@ def cluster_answer(
     findings, broken = one_for_each_object(ordered), [found for found in ordered if is_urgent(found)]
     # While a workload is down, the money gets one line.
     is_brief = any(found.down_workload for found in broken) and not (details or report.only)
-    cost, other_cost = _cost_sentences(report)
+    cost, other_cost, above_pools = _cost_sentences(report)
     money_sentences = [cost, selection_sentence(report)]
     problems = _finding_blocks(
         report, findings, options, patches or {}, is_whole=details or bool(report.only), is_brief=is_brief
     )
     money_table, pools, why = cost_tables.money_table(report), pool_table(report), cluster_explanations(report)
+    pools = replace(pools, title=above_pools)
     if is_brief:
         money_table, pools = replace(money_table, is_folded=True), replace(pools, is_folded=True)
     if broken:
@@ -108,28 +109,39 @@ def cluster_answer(
 # ---- the headline ----------------------------------------------------------------------------------------------------
 
 
-def _cost_sentences(report: ComparisonReport) -> tuple[str, str]:
-    """Return the headline's sentence on the cost, and one for another figure of it that a reader will meet."""
+class _CostSentences(NamedTuple):
+    """The headline's sentence on the cost, and those for the other figures of it that a reader will meet."""
+
+    headline: str
+    assumption: str = ""
+    above_pools: str = ""
+
+
+def _cost_sentences(report: ComparisonReport) -> _CostSentences:
     monthly = report.candidates[0].metrics.get(parts.MONTHLY)
     if monthly is None:
-        return "The cost of this cluster is not known.", "To see costs, give the prices of the nodes with --prices."
+        return _CostSentences(
+            "The cost of this cluster is not known.", "To see costs, give the prices of the nodes with --prices."
+        )
     start = "This cluster costs an estimated" if report.is_estimate else "This cluster costs"
     replayed = money(monthly.median, report.currency)
     if present := present_cost(report, report.candidates[0]):
-        return f"{start} {present} a month, and {replayed} once the simulated autoscaler has settled.", ""
-    mean, others = monthly.median, []
+        return _CostSentences(f"{start} {present} a month, and {replayed} once the simulated autoscaler has settled.")
+    mean, assumption = monthly.median, ""
     if report.backtest is not None and report.backtest.error_of("cost") is not None:
         total = next(total for total in report.backtest.totals if total.name == "cost")
         recorded = total.recorded * _MONTH / report.backtest.duration
         if abs(mean - recorded) > _SAME_COST * recorded:
             mean = recorded
-            others.append(f"The split of the money is that of the replay, which costs {replayed} a month.")
+            assumption = f"The split of the money is that of the replay, which costs {replayed} a month."
     nodes, today = counted(len(report.nodes), "node"), report.snapshot_monthly
     if today is None or not _has_history(report) or abs(today - mean) < 1:
-        return f"{start} {money(mean, report.currency)} a month, on {nodes}.", " ".join(others)
-    others.append(f"The snapshot has {nodes}, at {money(today, report.currency)} a month.")
-    return f"{start} {money(mean, report.currency)} a month, on average over {seconds(report.duration)}.", " ".join(
-        others
+        return _CostSentences(f"{start} {money(mean, report.currency)} a month, on {nodes}.", assumption)
+    side = "above" if today > mean else "below"
+    return _CostSentences(
+        f"{start} {money(mean, report.currency)} a month, on average over {seconds(report.duration)}.",
+        assumption,
+        f"The cluster now has {nodes}, at {money(today, report.currency)} a month, {side} its average",
     )
 
 
