@@ -1,6 +1,6 @@
 """Everything that earlier releases offered still exists, and everything that they stored still opens.
 
-The JSON files and archives beside this file were recorded from the commits in CONTRIBUTING.md. Never regenerate them.
+The JSON files and archives beside this file were recorded from the commits in README.md. Never regenerate them.
 """
 
 from __future__ import annotations
