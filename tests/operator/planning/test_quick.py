@@ -63,6 +63,7 @@ def test_a_small_run_names_its_workloads_and_leaves_out_what_did_not_run(plan, t
         "workloads": [f"Deployment {SERVICE}"],
         "reason": "",
     }
+    assert comparison["seeds"] == [0]
     assert f"Only {SERVICE} ran" in on_one_line(result.stdout)
     metrics = comparison["candidates"][1]["metrics"]
     assert [name for name in metrics if name.startswith(("replicaHours.", "node", "requested", "evictions"))] == [
@@ -102,6 +103,23 @@ def test_harm_ends_the_question(plan):
     lower = f"--set=deploy/{SERVICE}:memory@app=10Mi", f"--set=deploy/{SERVICE}:memoryLimit@app=10Mi"
     _, comparison = plan("--quick", *lower, "--fail-on=harm", "--no-report", "--details", code=3)
     assert not comparison["scope"]["isWholeCluster"]
+    assert comparison["seeds"] == [0, 1]
+
+
+@pytest.mark.slow
+def test_a_doubt_about_the_price_does_not_delay_the_answer_about_harm(plan):
+    result, comparison = plan("--quick", f"--set=hpa/{WEB}:target=25", "--no-report", "--seeds=1")
+    assert "The cost needs the whole replay." in on_one_line(result.stderr)
+    assert "Next: let the whole replay finish" in result.stderr
+    assert "would stop at it" not in result.stderr
+    assert "move by more than 5%" in comparison["scope"]["reason"]
+    assert added_cost(comparison) > 0
+
+
+@pytest.mark.slow
+def test_without_a_change_quick_needs_no_replay(plan):
+    _, comparison = plan("--quick", "--no-report")
+    assert not comparison["scope"]["isReplayed"]
 
 
 @pytest.mark.slow
@@ -110,7 +128,6 @@ def test_harm_ends_the_question(plan):
     [
         (["--set=nodepool/general:consolidateAfter=5m"], "can affect other pods"),
         ([f"--set=deploy/{SERVICE}:replicas=1"], "without a spare replica"),
-        ([f"--set=hpa/{WEB}:target=25"], "move by more than 5%"),
         ([f"--set=deploy/{SERVICE}:replicas=4", "--fail-on=inconclusive"], "only it can tell"),
         ([f"--set=deploy/{SERVICE}:replicas=4", "--no-prometheus"], "no history"),
     ],
