@@ -212,6 +212,8 @@ def gaps_of(kind: str, loaded: LoadedSimulation, nodes: Sequence[NodeShare], rec
 
 
 def _unloaded(loaded: LoadedSimulation, nodes: Sequence[NodeShare]) -> Iterator[Gap]:
+    if assumed := loaded.spec.assumed_load:
+        yield new_gap("load-unknown", f"the load of {some_of(assumed, 2)} is assumed", workloads=assumed)
     driven = {str(each.target) for each in loaded.spec.demand}
     pods = [
         (name, count)

@@ -10,6 +10,7 @@ import msgspec
 
 from stowplan_autoscaling.diff.effects import changes_between
 from stowplan_autoscaling.edits.origins import Origins, rollouts_of
+from stowplan_autoscaling.experiment.confidence.assumptions import assumed_load_notes
 from stowplan_autoscaling.experiment.confidence.coverage import report_of
 from stowplan_autoscaling.experiment.judging.fault_rules import SEVERITY
 from stowplan_autoscaling.inputs.errors import InputError, shown
@@ -243,6 +244,7 @@ class Rehearsal:
         baseline = [] if self._baseline in self._judged else [found.result for found in self._found(self._baseline)]
         drills = [drill for name in self._judged for drill in self._results(name, baseline)]
         notes = [
+            *assumed_load_notes(first),
             *self._notes,
             *(own for name in self._judged for found in self._found(name) for own in found.drills.notes()),
         ]

@@ -41,6 +41,7 @@ from stowplan_autoscaling.spec.values import parse_duration
 from stowplan_autoscaling.supply.pools import INSTANCE_TYPE_LABEL
 from stowplan_autoscaling.text.terms import simulation_terms
 
+from .assumed_load import manifests_spec
 from .autoscalers import add_metrics, fit_scalers
 from .cluster_version import cluster_version
 from .descriptions import Descriptions, with_descriptions
@@ -331,7 +332,7 @@ def _of_present_load(objects: Sequence[Object], change: Change | None, loaded: L
         spec["settle"] = duration(_settling_time(spec["kubelet"]))
     if loaded.pools:
         spec["provider"] = _node_startup(objects, None, loaded) | _spot(DEFAULT_SPOT_RATE)
-    return spec
+    return spec | manifests_spec(loaded)
 
 
 def _finished(spec: dict[str, Any], objects: Sequence[Object], history: History | None, out: Output) -> Fit:

@@ -71,7 +71,17 @@ class Incident(GrownPart):
 class RecordingSpec(GrownPart):
     """`stowplan plan` records the real cluster here, and `stowplan compare` checks the baseline against it."""
 
-    LATER = ("gaps", "replayed", "missing_series", "incidents", "max_error_percent", "notes", "assumptions")
+    LATER = (
+        "gaps",
+        "replayed",
+        "missing_series",
+        "incidents",
+        "max_error_percent",
+        "notes",
+        "assumptions",
+        "manifests_alone",
+        "assumed_load",
+    )
 
     file: str = option(
         "",
@@ -87,6 +97,11 @@ class RecordingSpec(GrownPart):
         "Like warnings, but finished runs are still reused after these change.", max_length=MOST_ENTRIES
     )
     assumptions: Names = parts("What was assumed where the history does not tell; the results list it.", max_length=256)
+    manifests_alone: bool = option(False, "The objects are written workloads and pools, without a cluster.")
+    assumed_load: Names = parts(
+        "The workloads whose entry in spec.demand is assumed. It does not count as recorded usage.",
+        max_length=MOST_ENTRIES,
+    )
     gaps: Annotated[tuple[Gap, ...], FromList] = parts("What the simulation leaves out.", max_length=MOST_ENTRIES)
     replayed: Replayed | None = option(None, "How much of the recorded load is replayed. Absent: not known.")
     missing_series: Names = parts("Prometheus series that the history lacks.", max_length=256)

@@ -216,6 +216,16 @@ class SimulationSpec(GrownPart):
         )
 
     @property
+    def has_manifests_alone(self) -> bool:
+        """Return whether `plan` wrote this for workloads and pools without a cluster."""
+        return self.recording is not None and self.recording.manifests_alone
+
+    @property
+    def assumed_load(self) -> tuple[str, ...]:
+        """Return the workloads whose demand is assumed, and so is no evidence of their usage."""
+        return self.recording.assumed_load if self.recording else ()
+
+    @property
     def kubernetes(self) -> KubernetesVersion:
         """Return the release that is simulated."""
         return KubernetesVersion.parse(self.kubernetes_version) if self.kubernetes_version else DEFAULT_VERSION

@@ -201,6 +201,9 @@ class _Driver:
         from stowplan_autoscaling.experiment.fixes.patches import write_fix_patches
 
         loaded = self.loaded(source)
+        if loaded.first.spec.has_manifests_alone:
+            # Only a run launches their nodes.
+            return self._simulated(_Written(source))
         report = self.without_replay(loaded, present)
         write_fix_patches(report, loaded.first, self._results)
         return self._judged(report)
@@ -337,7 +340,7 @@ class _Driver:
         self._write_patches()
         is_shown = self._listener.shows_early_figures and self._proposed is not None and len(loaded.loaded) > 1
         is_tried = bool(self._why_whole) or self._early is not None
-        if self._present is not None and self._shows_present_first:
+        if self._present is not None and self._shows_present_first and not loaded.first.spec.has_manifests_alone:
             self._show_cluster(loaded, self._present)
         if (question.quick or is_shown) and not is_tried and (report := self._before_replay(loaded, executor)):
             return report

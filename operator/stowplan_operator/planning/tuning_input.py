@@ -112,6 +112,9 @@ def _read_file(source: str, question: Question, results: str, listener: Listener
     if Path(source).resolve() == Path(results, SIMULATION_FILE).resolve():
         raise InputError("--results", "", "", f"would replace {source}: name another directory")
     loaded = load_simulation(source, third_party=question.third_party)
+    if loaded.spec.assumed_load:
+        message = "an assumed load is no evidence for advice: put the real one into spec.demand, and remove this field"
+        raise InputError(source, "", "spec.recording.assumedLoad", message)
     if question.quick:
         check_separable(loaded, source)
     spec = loaded.spec

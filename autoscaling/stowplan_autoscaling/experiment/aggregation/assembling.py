@@ -40,6 +40,7 @@ from stowplan_autoscaling.experiment.judging.statistics import BOOTSTRAP_SEED, R
 from stowplan_autoscaling.experiment.judging.workloads import has_fewer_replicas, workload_effects
 from stowplan_autoscaling.experiment.measuring import Measures, RunCurve
 from stowplan_autoscaling.experiment.plan import Plan
+from stowplan_autoscaling.experiment.pricing.assumed_load import with_idle_rise
 from stowplan_autoscaling.experiment.pricing.choice import Prices
 from stowplan_autoscaling.experiment.today.findings import findings_of_today
 from stowplan_autoscaling.experiment.today.idle_autoscaler import nodes_of_today
@@ -230,7 +231,7 @@ def report_of(
         rulings=tuple(ruling for each in decisions.values() for ruling in each.rulings),
         needs_more_seeds=any(each.needs_more_seeds for each in decisions.values()),
     )
-    report = with_idle_requests(prices.stated_in(unknown.withheld_from(report)))
+    report = with_idle_requests(with_idle_rise(prices.stated_in(unknown.withheld_from(report)), whole))
     return plan.small_run.stated_in(report) if plan.small_run else report
 
 

@@ -22,6 +22,7 @@ from stowplan_autoscaling.text.terms import Term, field_advice
 if TYPE_CHECKING:
     from stowplan_autoscaling.experiment.judging.ranking import Bands
     from stowplan_autoscaling.experiment.plan import Plan
+    from stowplan_autoscaling.loading.load import LoadedSimulation
 
 _DAY: Final = 24 * 3600
 _FEWER: Final = 0.99
@@ -32,11 +33,22 @@ def notes_of(plan: Plan, bands: Bands, of_changes: Sequence[Note], *, is_estimat
     """Return the notes, the most consequential first. `is_estimate` says that a run paid an estimated price."""
     recording = plan.first.spec.recording
     of_input = [note("input-warning", text, is_decisive=True) for text in recording.notes] if recording else []
-    return *of_changes, *of_input, *_general(plan, bands, is_estimate=is_estimate)
+    return *assumed_load_notes(plan.first), *of_changes, *of_input, *_general(plan, bands, is_estimate=is_estimate)
+
+
+def assumed_load_notes(loaded: LoadedSimulation) -> Iterator[Note]:
+    """Yield the note that says whose load is assumed, if any is."""
+    if names := loaded.spec.assumed_load:
+        text = f"the load of {some_of(names, 2)} is assumed: the written replicas run at their HPA's CPU target"
+        yield note("assumed-load", text, is_decisive=True)
 
 
 def _general(plan: Plan, bands: Bands, *, is_estimate: bool) -> Iterator[Note]:
     spec = plan.first.spec
+    if spec.has_manifests_alone:
+        yield note(
+            "manifests-alone", "only these manifests run, and a real cluster's DaemonSets and add-ons need room too"
+        )
     yield from _unpaid_savings(plan, bands)
     if is_estimate:
         yield note("prices", "prices are estimates", remedy=f"use your own with {Term.PRICES}")
@@ -115,6 +127,7 @@ def _unpaid_savings(plan: Plan, bands: Bands) -> Iterator[Note]:
 def _shrunk_without_load(plan: Plan, bands: Bands, placeholders: set[str]) -> list[str]:
     """Workloads that a candidate runs with fewer replicas, and that no demand would show to be too few."""
     targets = {str(entry.target) for entry in plan.first.spec.demand if entry.target is not None}
+    targets.difference_update(plan.first.spec.assumed_load)
     known = {Key.parse(name).path for name in targets | placeholders}
     found = []
     for metric, before in bands[plan.baseline].items():

@@ -211,6 +211,13 @@ def _unknown_load(loaded: LoadedSimulation) -> Iterator[Gap]:
         return
     known = {str(entry.target) for entry in loaded.spec.demand} | runs_by_group(loaded).keys()
     stopped = {workload.described for workload in loaded.objects if not is_running(workload)}
+    if names := sorted(grown.intersection(loaded.spec.assumed_load) - stopped):
+        yield new_gap(
+            "usage-unknown",
+            f"the load of {some_of(names, 2)} is assumed, so the real limit may come sooner",
+            remedy="once they run, plan with their history",
+            workloads=names,
+        )
     if names := sorted(grown - known - stopped):
         yield new_gap(
             "usage-unknown",
@@ -225,6 +232,7 @@ def _unknown_usage(change: Changes, loaded: LoadedSimulation) -> Iterator[Gap]:
     from stowplan_autoscaling.loading.queries.job_groups import runs_by_group
 
     costs = [(str(entry.target), entry) for entry in loaded.spec.demand if entry.costs is not None]
+    costs = [(name, entry) for name, entry in costs if name not in loaded.spec.assumed_load]
     tasks = [(str(each.target), each) for each in loaded.spec.workloads.tasks]
     known = {
         "cpu": {name for name, _ in costs} | {name for name, task in tasks if task.cpu is not None},

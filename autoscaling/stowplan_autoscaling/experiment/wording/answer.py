@@ -34,6 +34,7 @@ from .growth import first_limits, growth_verdict, limit_blocks
 from .harm_cards import CommandOf, gap_card, harm_cards, of_candidates
 from .jobs import job_table
 from .labels import labels_of, with_group_names, with_labels
+from .manifests_answer import is_about_manifests, manifests_answer
 from .narrowing import narrowed
 from .next_step import Correction, next_step
 from .payback import payback_blocks
@@ -70,6 +71,8 @@ def answer_of(
             cluster_answer(narrowed(report), options, with_costs=with_costs, patches=patches, details=details),
             report.node_groups,
         )
+    if is_about_manifests(report):
+        return manifests_answer(narrowed(report), options, patches or {}, with_costs=with_costs)
     labels = labels_of(report)
     report = with_labels(report, labels)
     if asked is not None:

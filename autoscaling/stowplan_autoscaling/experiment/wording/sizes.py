@@ -80,6 +80,8 @@ def comparison_blocks(subject: Subject) -> list[Block]:
 def _simulated(report: ComparisonReport, candidates: Sequence[CandidateReport]) -> str:
     """Return the heading that says for which time the figures are."""
     time = "at the present load" if report.backtest is None else f"mean of the recorded {in_words(report.duration)}"
+    if any(note.code == "assumed-load" for note in report.notes):
+        time = "at the assumed load"
     has_transition = any(candidate.transition and candidate.transition.seconds for candidate in candidates)
     return f"Simulated, {time}, once the nodes have settled" if has_transition else f"Simulated, {time}"
 

@@ -45,17 +45,19 @@ class Observed:
         main = self.containers[0]["name"] if self.containers else ""
         return {"memory": round(memory), "container": main, "sidecars": sidecars}
 
+    def entry(self, name: str) -> dict[str, Any]:
+        """Return the load as it is written in spec.demand."""
+        return {
+            "name": name,
+            "target": {"kind": self.target.kind, "namespace": self.target.namespace, "name": self.target.name},
+            "series": {"constant": {"value": f"{round(self.per_pod.get('cpu', 0) * self.replicas * 10**6)}u"}},
+            "usage": self._usage(),
+        }
+
     def demand(self) -> Demand:
         """The same as constant demand. CPU spreads over however many pods there are; memory stays per pod."""
         target = self.target
-        entry = Demand.model_validate(
-            {
-                "name": "observed",
-                "target": {"kind": target.kind, "namespace": target.namespace, "name": target.name},
-                "series": {"constant": {"value": f"{round(self.per_pod.get('cpu', 0) * self.replicas * 10**6)}u"}},
-                "usage": self._usage(),
-            }
-        )
+        entry = Demand.model_validate(self.entry("observed"))
         kind = "" if target.kind == "Deployment" else f".{target.kind.lower()}"
         return entry.model_copy(update={"name": f"observed.{target.namespace}.{target.name}{kind}"})
 

@@ -1,0 +1,44 @@
+"""Give manifests without a cluster a load: the written replicas are assumed to run at their CPU target."""
+
+from __future__ import annotations
+
+from typing import TYPE_CHECKING, Any
+
+from stowplan_autoscaling.loading.owners import at, entries, template_of
+from stowplan_autoscaling.loading.preparing.observed import Observed, _request
+from stowplan_autoscaling.loading.workloads.cpu_targets import CpuTarget, cpu_targets
+from stowplan_scheduler.quantity import NANOS, parse_quantity
+
+if TYPE_CHECKING:
+    from stowplan_autoscaling.loading.load import LoadedSimulation
+
+
+def manifests_spec(loaded: LoadedSimulation) -> dict[str, Any]:
+    """Return the spec's fields for written workloads and pools, or nothing if there is a node or a dumped workload."""
+    if loaded.of("Node") or any(manifest.dumped and template_of(manifest) for manifest in loaded.objects):
+        return {}
+    if not any(map(template_of, loaded.objects)):
+        return {}
+    measured = {str(entry.target) for entry in loaded.spec.demand}
+    loads = [load for load in map(_load_at, cpu_targets(loaded.objects)) if load.per_pod["cpu"]]
+    # Of several targets of one workload, the one that the lowest load reaches sets the replicas.
+    loads.sort(key=lambda load: (load.target.described, -load.per_pod["cpu"]))
+    assumed = {load.target.described: load for load in loads if load.target.described not in measured}
+    return {
+        "demand": [load.entry(f"assumed-{number}") for number, load in enumerate(assumed.values(), start=1)],
+        "recording": {"manifestsAlone": True, "assumedLoad": list(assumed)},
+    }
+
+
+def _load_at(scaled: CpuTarget) -> Observed:
+    pod = at(template_of(scaled.workload), "spec")
+    sidecars = [container for container in entries(pod, "initContainers") if container.get("restartPolicy") == "Always"]
+    containers = [*entries(pod, "containers"), *sidecars]
+    if scaled.container:
+        containers = [container for container in containers if container.get("name") == scaled.container]
+    if scaled.target.average_value is not None:
+        cores = parse_quantity(scaled.target.average_value) / NANOS
+    else:
+        requested = sum(_request(container, "cpu") for container in containers) / NANOS
+        cores = requested * (scaled.target.average_utilization or 0) / 100
+    return Observed(scaled.workload, scaled.replicas, {"cpu": cores}, containers)

@@ -1,0 +1,52 @@
+"""Find the workloads that an HPA or a ScaledObject scales on CPU."""
+
+from __future__ import annotations
+
+from collections.abc import Iterator, Sequence
+from typing import NamedTuple
+
+from stowplan_autoscaling.hpa.defaults import default_hpa
+from stowplan_autoscaling.hpa.objects import HorizontalPodAutoscaler, MetricTarget
+from stowplan_autoscaling.keda import check_scaled_object
+from stowplan_autoscaling.keda.hpa import hpa_of
+from stowplan_autoscaling.loading.dumps.rebuilding import replicas_of
+from stowplan_autoscaling.loading.manifests import Manifest
+from stowplan_autoscaling.loading.owners import target_of
+
+from .autoscalers import autoscaler_of, scaled_object_of
+
+
+class CpuTarget(NamedTuple):
+    """A workload with its CPU target. `container` is empty if the target is about whole pods."""
+
+    workload: Manifest
+    target: MetricTarget
+    container: str
+    minimum: int
+    replicas: int
+    """The written replicas, within the autoscaler's bounds."""
+
+
+def cpu_targets(objects: Sequence[Manifest]) -> Iterator[CpuTarget]:
+    """Yield each CPU target among checked objects, unless its workload is scaled to zero."""
+    by_name = {manifest.described: manifest for manifest in objects}
+    for scaler in objects:
+        hpa = _hpa_of(scaler)
+        workload = None if hpa is None else by_name.get(target_of(scaler))
+        if hpa is None or workload is None or not replicas_of(workload):
+            continue
+        minimum = hpa.spec.min_replicas or 1
+        replicas = min(max(replicas_of(workload), minimum), hpa.spec.max_replicas)
+        for metric in hpa.spec.metrics:
+            source = metric.resource or metric.container_resource
+            if source is not None and source.name == "cpu":
+                container = metric.container_resource.container if metric.container_resource else ""
+                yield CpuTarget(workload, source.target, container, minimum, replicas)
+
+
+def _hpa_of(manifest: Manifest) -> HorizontalPodAutoscaler | None:
+    if manifest.kind == "HorizontalPodAutoscaler":
+        return default_hpa(autoscaler_of(manifest))
+    if manifest.kind == "ScaledObject" and not (scaled := scaled_object_of(manifest)).is_paused:
+        return hpa_of(scaled, check_scaled_object(scaled))
+    return None

@@ -1,0 +1,68 @@
+"""Workloads and a pool, without a cluster: their price, and a load that is assumed but proves nothing."""
+
+import json
+from pathlib import Path
+
+import pytest
+import yaml
+
+from stowplan_autoscaling.fitting import Settings, fit, read_objects
+from support.commands import invoke
+
+EXAMPLE = Path(__file__).parents[3] / "examples/manifests"
+NODE = {"apiVersion": "v1", "kind": "Node", "metadata": {"name": "a"}, "status": {"allocatable": {"cpu": "8"}}}
+
+
+def target(resource, **amount):
+    kind = "Utilization" if "averageUtilization" in amount else "AverageValue"
+    return {"metrics": [{"type": "Resource", "resource": {"name": resource, "target": {"type": kind, **amount}}}]}
+
+
+@pytest.mark.parametrize(
+    ("hpa", "others", "microcores"),
+    [
+        ({}, [], ["4200000u"]),
+        ({"minReplicas": 8}, [], ["5600000u"]),
+        ({"metrics": []}, [], ["4800000u"]),
+        (target("cpu", averageValue="250m"), [], ["1500000u"]),
+        (target("memory", averageUtilization=70), [], []),
+        ({}, [NODE], []),
+    ],
+)
+def test_a_load_is_assumed_only_for_a_cpu_target_and_without_nodes(hpa, others, microcores):
+    objects = read_objects(str(EXAMPLE))
+    next(value for value in objects if value["kind"] == "HorizontalPodAutoscaler")["spec"].update(hpa)
+    spec = yaml.safe_load(fit([*objects, *others], None, None, Settings())["simulation.yaml"])["spec"]
+    assert [entry["series"]["constant"]["value"] for entry in spec.get("demand", ())] == microcores
+
+
+def plan(results, *options, code=0):
+    common = ("--snapshot", EXAMPLE, "--seeds=1", "-j1", "--no-report", "--results", results)
+    return invoke("plan", *common, *options, code=code)
+
+
+@pytest.mark.slow
+def test_the_example_goes_from_its_price_to_its_first_limit(tmp_path):
+    price = plan(tmp_path, "--no-replay").stdout
+    assert price.startswith("These manifests would cost an estimated 280 USD a month, on 2 nodes.")
+    assert "--set load=3x" in price
+    grown = plan(tmp_path, "--set", "load=3x").stdout
+    assert "maxReplicas (10)" in grown
+    assert "shop/web is assumed" in grown
+    refused = invoke("tune", "-f", tmp_path / "simulation.yaml", "--results", tmp_path / "tuned", code=2)
+    assert "no evidence" in refused.output
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize(
+    ("edit", "gaps", "is_too_costly"),
+    [
+        ("hpa/web:min=6", [], True),
+        ("deploy/web:cpu=900m", ["usage-unknown"], False),
+        ("load=1.05x", ["usage-unknown"], False),
+        ("hpa/web:max=12", [], False),
+    ],
+)
+def test_the_assumed_load_clears_no_gap_and_lowers_no_gated_cost(tmp_path, edit, gaps, is_too_costly):
+    result = plan(tmp_path, "--set", edit, "--max-cost-increase=10%", "-o", "json", code=3 if is_too_costly else 0)
+    assert [gap["code"] for gap in json.loads(result.stdout)["coverage"]["gaps"] if gap["candidates"]] == gaps
