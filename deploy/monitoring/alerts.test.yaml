@@ -329,3 +329,15 @@ tests:
     exp_alerts:
     - exp_labels: {severity: warning, simulation: nightly}
       exp_annotations: {summary: 'A review found requests, limits or replica bounds that are too low.', description: 'Repairs: 2. Run: kubectl describe sim nightly'}
+- name: one review keeps failing, and another succeeds when it is retried
+  interval: 1m
+  input_series:
+  - {series: 'stowplan_review_succeeded{simulation="nightly"}', values: 0x40}
+  - {series: 'stowplan_review_succeeded{simulation="retried"}', values: 0x20 1x20}
+  alert_rule_test:
+  - {alertname: StowplanReviewFailed, eval_time: 15m, exp_alerts: []}
+  - alertname: StowplanReviewFailed
+    eval_time: 35m
+    exp_alerts:
+    - exp_labels: {severity: warning, simulation: nightly}
+      exp_annotations: {summary: 'The review nightly cannot run, so its costs and advice are missing or out of date.', description: 'Its status has the cause. Run: kubectl describe sim nightly'}

@@ -149,6 +149,13 @@ groups:
     annotations:
       summary: A review found requests, limits or replica bounds that are too low.
       description: "Repairs: {{ $value }}. Run: kubectl describe sim {{ $labels.simulation }}"
+  - alert: StowplanReviewFailed
+    expr: max by (simulation) (stowplan_review_succeeded) == 0
+    for: 30m
+    labels: {severity: warning}
+    annotations:
+      summary: The review {{ $labels.simulation }} cannot run, so its costs and advice are missing or out of date.
+      description: "Its status has the cause. Run: kubectl describe sim {{ $labels.simulation }}"
 - name: stowplan-drills
   rules:
   - alert: StowplanZoneLossNotSurvived

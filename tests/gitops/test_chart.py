@@ -97,6 +97,32 @@ def test_values_reach_the_operators_pod():
     assert lint(objects.values()) == []
 
 
+@pytest.mark.parametrize(
+    ("simulations", "limits", "expected"),
+    [
+        ({}, {}, ("250m", "768Mi", "3072Mi", 2)),
+        ({"maxMemory": "6Gi"}, {}, ("250m", "6272Mi", "7168Mi", 6)),
+        ({}, {"cpu": "100m", "memory": "0.5Gi"}, ("50m", "512Mi", "0.5Gi", 2)),
+        ({"review": {"enabled": True, "run": {"executor": "Job"}}}, {}, ("50m", "128Mi", "2Gi", 1)),
+    ],
+)
+def test_the_operators_pod_has_room_for_the_review(simulations, limits, expected):
+    simulations = {"live": {"enabled": True}, "review": {"enabled": True}, **simulations}
+    operator = {"resources": {"limits": limits}}
+    _, container = pod_of(
+        rendered({**NO_CRDS, "workers": {"runtime": "none"}, "simulations": simulations, "operator": operator})
+    )
+    requests, limit = container["resources"]["requests"], container["resources"]["limits"]["memory"]
+    assert (requests["cpu"], requests["memory"], limit, flags_of(container)["simulation_max_memory"] >> 30) == expected
+
+
+def test_the_operators_local_volumes_keep_no_node():
+    spec = rendered({**NO_CRDS, "operator": {"podAnnotations": {"team": "a"}, "replicas": 0}})[OPERATOR]["spec"]
+    local = ",".join(volume["name"] for volume in spec["template"]["spec"]["volumes"] if "emptyDir" in volume)
+    annotations = {"team": "a", "cluster-autoscaler.kubernetes.io/safe-to-evict-local-volumes": local}
+    assert (spec["replicas"], spec["template"]["metadata"]["annotations"]) == (0, annotations)
+
+
 def test_optional_objects_can_be_switched_off():
     switches = ("crds", "flowSchemas", "networkPolicy", "podDisruptionBudget", "resourceQuota", "userRoles")
     objects = rendered({name: {"enabled": False} for name in switches})

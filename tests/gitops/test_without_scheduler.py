@@ -1,4 +1,4 @@
-"""The chart without a scheduler, on a real control plane with a real Prometheus.
+"""The chart without a scheduler, on a real control plane with a real Prometheus behind a guarding proxy.
 
 No controller runs, so that the recorded shop stays as it is. The operator is a process with the arguments of the
 installed Deployment, and the token of its account. The tests are steps on one cluster, in order.
@@ -20,11 +20,13 @@ from integration.operator_bench import ACCOUNT, OperatorBench, until
 from integration.operator_process import NAMESPACE
 from integration.recorded_shop import open_shop
 from integration.simulation_bench import PATIENCE, TINY, conditions, settled, simulation, status_of, warnings_about
-from support.prometheus import serving
+from live.peers import make_certificates
+from support.prometheus import behind_nginx, free_port, serving
 
 pytestmark = [pytest.mark.rig, pytest.mark.slow]
 
 OF_THE_POD = ("--namespace=", "--work-dir=", "--bind=")
+TENANT = "tenant-7c41"
 WORKLOADS = ("pods", "replicationcontrollers", "deployments", "replicasets", "statefulsets", "daemonsets", "jobs")
 FORBIDDEN = [
     *(("create", "pods", f"--subresource={name}") for name in ("binding", "eviction")),
@@ -47,11 +49,14 @@ class Site:
             self.operator.stop()
         # The shop has an hour of history, which gets advice only in a window that the user chose.
         review = {"enabled": True, "run": {"tune": {"lookback": "14d"}}}
-        modes = {"live": {"enabled": True, "prometheusURLs": [self.url]}, "review": review}
+        modes = {"live": {"enabled": True, "prometheusURLs": [self.url], "prometheusSecret": "mimir"}, "review": review}
         values = {"workers": {"runtime": runtime}, "simulations": modes}
         notes = helm("upgrade", "stowplan", CHART, values=values, kubeconfig=self.bench.plane.kubeconfig)
         pod = self.kubectl.get("deployment", ACCOUNT, f"--namespace={NAMESPACE}")["spec"]["template"]["spec"]
         options = [word for word in pod["containers"][0]["args"][1:] if not word.startswith(OF_THE_POD)]
+        (volume,) = (volume["name"] for volume in pod["volumes"] if "secret" in volume)
+        (path,) = (mount["mountPath"] for mount in pod["containers"][0]["volumeMounts"] if mount["name"] == volume)
+        options = [word.replace(path, str(self.folder / "secret")) for word in options]
         (self.folder / "prices.csv").write_text("type,price,currency\nsize-4,0.50,EUR\n")
         options.append(f"--simulation-prices={self.folder / 'prices.csv'}")
         self.operator = self.bench.operator(self.folder, options=options)
@@ -71,6 +76,24 @@ class Site:
         return status_of(self.api, name)
 
 
+def guarding_server(url, port, folder):
+    """Return an nginx server that demands a tenant and a client certificate, and write the Secret that has both."""
+    server, _, client = make_certificates(folder / "certificates")
+    (folder / "secret").mkdir()
+    (folder / "secret/headers").write_text(f"X-Scope-OrgID: {TENANT}\r\n")
+    for key, path in {"ca.crt": server.certificate, "tls.crt": client.certificate, "tls.key": client.key}.items():
+        (folder / "secret" / key).symlink_to(path)
+    return f"""server {{
+        listen 127.0.0.1:{port} ssl;
+        ssl_certificate {server.certificate};
+        ssl_certificate_key {server.key};
+        ssl_client_certificate {client.certificate};
+        ssl_verify_client on;
+        if ($http_x_scope_orgid != {TENANT}) {{ return 401 "no org id"; }}
+        location / {{ proxy_pass {url}; }}
+    }}"""
+
+
 @pytest.fixture(scope="module")
 def site(rig, tmp_path_factory):
     folder = tmp_path_factory.mktemp("no-scheduler")
@@ -85,7 +108,9 @@ def site(rig, tmp_path_factory):
         stack.enter_context(closing(bench.api))
         bench.wait_served()
         url = stack.enter_context(serving(open_shop(bench, folder, 3600), folder / "prometheus"))
-        made = Site(bench, folder, url)
+        port = free_port()
+        stack.enter_context(behind_nginx(url, folder / "nginx", guarding_server(url, port, folder)))
+        made = Site(bench, folder, f"https://127.0.0.1:{port}")
         stack.callback(lambda: made.operator and made.operator.stop())
         made.upgrade("none")
         yield made
@@ -99,6 +124,24 @@ def test_it_completes_a_review_and_may_change_no_pod_node_or_volume(site):
     # What is denied in its own namespace is not granted for the whole cluster either.
     assert [request for request in FORBIDDEN if site.may(*request, namespace=NAMESPACE)] == []
     assert [account["metadata"]["name"] for account in site.api.all("v1", "ServiceAccount", NAMESPACE)] == [ACCOUNT]
+
+
+def test_a_review_without_its_tenant_or_certificate_names_the_charts_value(site):
+    assert site.operator.metric("stowplan_review_succeeded") == 1
+    for keys in (["headers"], ["tls.crt", "tls.key"]):
+        for key in keys:
+            (site.folder / "secret" / key).rename(site.folder / key)
+        sure(site.api.create(simulation("denied", {"run": {"live": {}, "tune": {}}})))
+        result = settled(site.api, site.operator, "denied")["result"]
+        sure(site.api.delete(simulation("denied")))
+        for key in keys:
+            (site.folder / key).rename(site.folder / "secret" / key)
+        assert result["reason"] == "PrometheusUnavailable"
+        assert all(word in result["message"] for word in (*keys, "simulations.live.prometheusSecret")), result
+    written = site.kubectl("get", "sim,events,deployments", "--all-namespaces", "--output=json")
+    written += site.operator.log.read_text()
+    assert TENANT not in written
+    assert "PRIVATE KEY" not in written
 
 
 def test_a_scheduled_undo_goes_through_a_saving_an_unknown_result_and_a_rollback(site):

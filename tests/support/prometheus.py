@@ -53,7 +53,7 @@ def serving(history, folder, flavour=PROMETHEUS, *flags, config="global: {}\n"):
 
 
 @contextmanager
-def behind_nginx(url, folder):
+def behind_nginx(url, folder, other_server=""):
     """Yield the URL of an nginx with its default limits before a server. Its requests are in `folder`/access.log."""
     folder.mkdir(parents=True, exist_ok=True)
     paths = "".join(f"{name}_temp_path {folder}/{name};" for name in "client_body proxy fastcgi uwsgi scgi".split())
@@ -61,7 +61,8 @@ def behind_nginx(url, folder):
     def command(address):
         (folder / "nginx.conf").write_text(
             f"daemon off; master_process off; pid {folder}/pid; events {{}} http {{ {paths} "
-            f"access_log {folder}/access.log; server {{ listen {address}; location / {{ proxy_pass {url}; }} }} }}"
+            f"access_log {folder}/access.log; server {{ listen {address}; location / {{ proxy_pass {url}; }} }} "
+            f"{other_server} }}"
         )
         return [program("nginx"), "-e", "stderr", "-c", folder / "nginx.conf"]
 

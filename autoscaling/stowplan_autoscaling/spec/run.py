@@ -48,7 +48,7 @@ class RunSpec(Part):
         None, "Wall-clock limit. Absent: the operator's --simulation-max-time, which is also the maximum."
     )
     memory: Bytes | None = option(
-        None, "Memory limit, at least 256Mi. Absent: 1Gi, or 4Gi for tune in a Job, up to the operator's maximum."
+        None, "Memory limit, at least 256Mi. Absent: the operator's maximum; in a Job at most 1Gi, or 4Gi for tune."
     )
     live: LiveSpec | None = option(None, "Run on this cluster and its history. Absent: on the objects in spec.")
     drills: Annotated[tuple[Drill, ...], FromList] = parts(

@@ -19,8 +19,8 @@ _KNOWS_FIELDS: Final = ContextVar("knows_fields", default=True)
 class Term(Enum):
     """A setting's option, its name for a Simulation resource, and its name for a file if that is not the option."""
 
-    PRICES = "--prices", "the operator's --simulation-prices", "spec.prices.file"
-    CATALOG = "--catalog", "the operator's --simulation-catalog", "spec.instanceTypesFile"
+    PRICES = "--prices", "the chart's simulations.prices.book", "spec.prices.file"
+    CATALOG = "--catalog", "the chart's simulations.prices.catalog", "spec.instanceTypesFile"
     INSTANCE_TYPES = "--catalog", "spec.instanceTypes", "spec.instanceTypes"
     PROFILES = "--scheduler-config", "spec.schedulerProfiles.configuration", "spec.schedulerProfiles"
 

@@ -47,6 +47,7 @@ from .settings import Amount, Floor, Setting, Size
 _KINDS: Final = ("Deployment", "StatefulSet", "DaemonSet", "CronJob")
 _SCALERS: Final = ("HorizontalPodAutoscaler", "ScaledObject")
 _SYSTEM: Final = "kube-system"
+_PART_OF: Final = "app.kubernetes.io/part-of"
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -215,7 +216,10 @@ class Inventory:
         return narrow
 
     def is_selected(self, manifest: Manifest) -> bool:
-        """Return whether `only` and `skip` let a workload be changed. kube-system needs to be named."""
+        """Return whether `only` and `skip` let a workload be changed. kube-system and Stowplan need to be named."""
+        if not self._rules.only and at(manifest.value, "metadata", "labels").get(_PART_OF) == "stowplan":
+            # Its requests cover the review, which the usage of a fresh install does not show.
+            return False
         return self._is_wanted(manifest.ref) and GONE not in at(manifest.value, "metadata", "labels")
 
     def _is_wanted(self, key: Key) -> bool:

@@ -19,8 +19,10 @@ crds:
 commonLabels: {}
 
 operator:
-  replicas: 2
+  # null: 2, or 1 with workers.runtime=none.
+  replicas: null
   # Merged over the defaults: 250m, 512Mi, limit 2Gi; without child workers the requests are 50m, 128Mi.
+  # With the review the pod requests 250m, and more memory: 640Mi, or simulations.maxMemory if that is set.
   resources: {}
   logLevel: ""
   logFormat: ""
@@ -67,18 +69,23 @@ pools:
 simulations:
   # The longest time of one run. Empty: 2h.
   maxTime: ""
-  # The most that spec.run.memory may ask for in the operator's pod. Empty: 1Gi. Raise operator.resources with it.
+  # The memory of a run in the operator's pod, whose limit rises to 1Gi above it. Empty: 1Gi, or 2Gi with the review.
   maxMemory: ""
+  # The files of such a run, at least 512Mi. Empty: as much as its memory, or 512Mi without maxMemory and the review.
+  maxDisk: ""
   live:
     # Lets Simulations read this cluster.
     enabled: false
     # Those that Simulations may query; the first is the default. Each needs a rule in networkPolicy.extraEgress.
     prometheusURLs: []
+    # A Secret in the release's namespace, used for the first of these alone. It may have the keys token, username,
+    # password, headers (a NAME: VALUE on each line), ca.crt, tls.crt, tls.key, sigv4-region and timeout.
+    prometheusSecret: ""
     # In a store that several clusters share, limits every Simulation to this cluster's series: {cluster: prod}.
     clusterLabels: {}
   review:
     # Installs the Simulation `nightly`: costs by namespace, findings and advised requests. Needs live, with a Prometheus.
-    # Give helm --wait, so that the CRD is ready first.
+    # Give helm install --wait, so that the CRD is ready first.
     enabled: false
     # Merged over its spec.run, as in {schedule: 0 5 * * 1, executor: Job, memory: 4Gi, tune: {skip: [ci]}}.
     run: {}

@@ -22,6 +22,9 @@ spec:
       labels:
         app.kubernetes.io/name: stowplan-operator
         app.kubernetes.io/part-of: stowplan
+      annotations:
+        # The Cluster Autoscaler never removes the node of a pod with an emptyDir that is not listed here.
+        cluster-autoscaler.kubernetes.io/safe-to-evict-local-volumes: work,tmp
     spec:
       serviceAccountName: stowplan-operator
       automountServiceAccountToken: true

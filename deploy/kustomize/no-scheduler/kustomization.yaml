@@ -37,3 +37,4 @@ patches:
     - {op: test, path: /spec/template/spec/containers/0/args/2, value: --runtime=deployment}
     - {op: replace, path: /spec/template/spec/containers/0/args/2, value: --runtime=none}
     - {op: remove, path: /spec/template/spec/priorityClassName}
+    - {op: replace, path: /spec/replicas, value: 1}

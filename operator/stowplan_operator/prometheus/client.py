@@ -35,6 +35,7 @@ POINTS_PER_QUERY: Final = 480
 MOST_BYTES: Final = 128 << 20
 """This limits the decompressed size of one answer. A range with a larger answer is split."""
 
+_WHERE_TO_SET: Final = "in the Secret that the chart's simulations.live.prometheusSecret names"
 _ATTEMPTS: Final = 3
 _PATIENCE: Final = 120.0
 """One query waits at most this many seconds in total when the server sends Retry-After."""
@@ -316,16 +317,21 @@ class Client:
             raise PrometheusError(
                 f"{self.name}: TLS failed ({cause})",
                 advice="check --prometheus-ca, --prometheus-cert and the URL's scheme",
+                chart_advice=f"check the URL's scheme, and set ca.crt, tls.crt and tls.key {_WHERE_TO_SET}",
             ) from None
         except requests.RequestException as error:
             if isinstance(error, requests.ReadTimeout):
                 raise _SlowError(
-                    f"{self.name}: no answer within {self._timeout:g} s", advice="raise --prometheus-timeout"
+                    f"{self.name}: no answer within {self._timeout:g} s",
+                    advice="raise --prometheus-timeout",
+                    chart_advice=f"set a longer timeout {_WHERE_TO_SET}",
                 ) from None
             reason = re.search(r"\[Errno -?\d+\] ([\w ]+)", str(error))
             cause = reason[1] if reason else type(error).__name__
             raise _TransientError(
-                f"{self.name}: cannot be reached ({cause})", advice=f"check that it is up{self._otherwise}"
+                f"{self.name}: cannot be reached ({cause})",
+                advice=f"check that it is up{self._otherwise}",
+                chart_advice="check the chart's simulations.live.prometheusURLs and networkPolicy.extraEgress",
             ) from None
         except (KeyError, TypeError):
             raise self._no_api() from None
@@ -367,7 +373,15 @@ class Client:
         if status == HTTPStatus.UNAUTHORIZED and self._endpoint.unauthorized:
             raise PrometheusError(problem, advice=self._endpoint.unauthorized)
         if status in {HTTPStatus.UNAUTHORIZED, HTTPStatus.FORBIDDEN}:
-            raise PrometheusError(problem, advice=self._endpoint.forbidden)
+            chart_advice = f"set a token, a username and password, or headers such as X-Scope-OrgID {_WHERE_TO_SET}"
+            raise PrometheusError(problem, advice=self._endpoint.forbidden, chart_advice=chart_advice)
+        if status == HTTPStatus.BAD_REQUEST and b"SSL certificate" in response.content:
+            # nginx completes the handshake without a valid client certificate, and refuses each request.
+            raise PrometheusError(
+                f"{problem}: it needs a client certificate that it trusts",
+                advice="check --prometheus-cert and --prometheus-key",
+                chart_advice=f"set tls.crt and tls.key {_WHERE_TO_SET}",
+            )
         if status == HTTPStatus.NOT_FOUND:
             raise PrometheusError(f"{problem}: check the path; Mimir needs /prometheus, vmselect /select/0/prometheus")
         if status < HTTPStatus.BAD_REQUEST and not body.error:

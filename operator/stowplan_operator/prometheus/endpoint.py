@@ -22,13 +22,15 @@ _HEADER_VALUE: Final = re.compile(r"[ -~]*")
 class PrometheusError(Exception):
     """History cannot be read. The message names the cause and what to do, and holds no credential.
 
-    `advice` is the part that may name flags of the command line, and `problem` is the rest.
+    `advice` is the part that may name flags of the command line, and `problem` is the rest. The operator shows
+    `chart_advice` in its place.
     """
 
-    def __init__(self, problem: str = "", *, advice: str = "") -> None:
+    def __init__(self, problem: str = "", *, advice: str = "", chart_advice: str = "") -> None:
         super().__init__(f"{problem}: {advice}" if advice else problem)
         self.problem = problem
         self.advice = advice
+        self.chart_advice = chart_advice
 
 
 class QueryError(PrometheusError):

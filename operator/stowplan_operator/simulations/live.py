@@ -28,7 +28,8 @@ from stowplan_autoscaling.spec.values import parse_duration
 from stowplan_operator.api.connection import load_connection
 from stowplan_operator.planning.simulation_sources import GatedProfile, SimulationSources, document_of
 from stowplan_operator.planning.sources import LONGEST_HISTORY, SHORTEST_HISTORY, Cluster, Report, silent
-from stowplan_operator.prometheus import Credentials, direct_endpoint, latest_end
+from stowplan_operator.prometheus import latest_end
+from stowplan_operator.prometheus.client import TIMEOUT
 from stowplan_operator.resources import configuration_of
 from stowplan_scheduler.framework.handle import PluginFactory
 
@@ -36,6 +37,7 @@ from .files import OwnFiles
 from .messages import CLUSTER_UNAVAILABLE, INVALID, Live, RunError
 from .prices import OperatorPrices
 from .profiles import compiled
+from .prometheus_secret import endpoint_of, timeout_of
 
 _FROM_HISTORY: Final = ("start", "recording")
 _WITHOUT_FILES: Final = frozenset({"duration", "seed", "seeds", "goals"})
@@ -117,9 +119,7 @@ def live_sources(
     for field in _FROM_HISTORY:
         if field in spec:
             raise RunError(INVALID, f"spec.{field}: must not be set with spec.run.live: it comes from the history")
-    ca = folder / "prometheus-ca.pem"
-    ca.write_text(live.ca, encoding="utf-8")
-    credentials, end = Credentials(token=live.token, ca=str(ca) if live.ca else ""), latest_end()
+    secret, end = {"token": live.token, "ca.crt": live.ca, **live.secret}, latest_end()
     return LiveSources(
         name=name,
         spec=spec,
@@ -127,9 +127,10 @@ def live_sources(
         gated=gated,
         prices=prices or OperatorPrices(),
         profiles=live.profiles,
-        endpoint=direct_endpoint(live.prometheus_url, credentials) if live.prometheus_url else None,
+        endpoint=endpoint_of(live.prometheus_url, secret, folder) if live.prometheus_url else None,
+        timeout=timeout_of(secret) or TIMEOUT,
         connection=load_connection(Path(live.kubeconfig) if live.kubeconfig else None, live.context),
-        absence="the operator has no --simulation-prometheus",
+        absence="the operator has no --simulation-prometheus, which the chart's simulations.live.prometheusURLs sets",
         start=end - seconds,
         end=end,
         labels=live.labels,

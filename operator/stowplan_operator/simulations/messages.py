@@ -46,6 +46,8 @@ class Live(msgspec.Struct, frozen=True, kw_only=True):
     prometheus_url: str = ""
     token: str = ""
     ca: str = ""
+    secret: dict[str, str] = {}
+    """The keys of the Secret for this Prometheus. They take precedence over `token` and `ca`."""
     labels: dict[str, str] = {}
     profiles: list[dict[str, Any]] = []
 
@@ -150,13 +152,19 @@ def price_key(instance_type: str, zone: str, capacity_type: str) -> str:
 
 def out_of_time(seconds: float) -> RunError:
     """Return the error for a run that took too long."""
-    advice = "simulate less (duration, seeds, candidates), or raise spec.run.timeout"
+    advice = (
+        "raise the chart's simulations.maxTime, and spec.run.timeout if that is set; "
+        "or simulate less (duration, seeds, candidates)"
+    )
     return RunError(LIMIT_EXCEEDED, f"it ran over its time limit of {seconds:g}s: {advice}")
 
 
 def out_of_memory(size: int) -> RunError:
     """Return the error for a run that used too much memory."""
-    advice = "raise spec.run.memory, and use spec.run.executor: Job for more than the operator's container can spare"
+    advice = (
+        "raise the chart's simulations.maxMemory. If spec.run.memory or the chart's operator.resources.limits is set, "
+        "raise that too. In a Job, raise spec.run.memory, up to the chart's simulations.jobs.maxMemory"
+    )
     return RunError(LIMIT_EXCEEDED, f"it ran over its memory limit of {size >> 20}Mi: {advice}")
 
 

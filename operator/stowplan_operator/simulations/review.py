@@ -16,11 +16,11 @@ from stowplan_autoscaling.experiment.amounts import money
 from stowplan_autoscaling.experiment.wording.parts import MONTHLY
 from stowplan_autoscaling.experiment.wording.transitions import present_cost
 from stowplan_autoscaling.loading.load import parse_simulation
-from stowplan_autoscaling.results.allocation import BillSplit
+from stowplan_autoscaling.results.allocation import BYTES_PER_CORE, UNALLOCATED, BillSplit, Share
 from stowplan_autoscaling.text.durations import seconds
 from stowplan_autoscaling.tuning import Budget, Rules, TuningReport
 from stowplan_autoscaling.tuning.equal_limits import held_cut_lines
-from stowplan_autoscaling.tuning.result import ChangeReport
+from stowplan_autoscaling.tuning.result import ChangeReport, Point
 from stowplan_operator.planning.question import DEFAULT_LOOKBACK, Answer, TuningAnswer, TuningOptions
 from stowplan_operator.planning.simulation_sources import document_of
 from stowplan_operator.resources.run_status import LONGEST_TEXT, MAX_ITEMS
@@ -75,7 +75,8 @@ def review_outcome(answer: TuningAnswer) -> Outcome:
     assert answer.cluster is not None
     tuning = RealNames(answer.tuning.rollouts).view(answer.tuning)
     if tuning.status == "unconfirmed":
-        raise RunError(LIMIT_EXCEEDED, "no advice was confirmed in time: raise spec.run.tune.budget, or remove it")
+        advice = "raise spec.run.tune.budget (the chart's simulations.review.run.tune.budget), or remove it"
+        raise RunError(LIMIT_EXCEEDED, f"no advice was confirmed in time: {advice}")
     outcome = outcome_of(Answer(report=answer.cluster, results=answer.results), has_change=False)
     allocation = answer.cluster.candidates[0].allocation
     series = series_of(allocation.by_namespace if allocation else (), tuning.containers, tuning.requests)
@@ -113,6 +114,20 @@ def cost_split(bill: BillSplit) -> dict[str, str]:
     return {part: f"{amount:.2f}" for part, amount in parts.items()}
 
 
+def freed_cost(workloads: Sequence[Share], totals: Sequence[Point]) -> float:
+    """Return what the requests that advice frees cost a month, at the mean price of the cluster's requests.
+
+    `totals` has the requests without and with the advice. Workloads with GPUs pay for those, so they set no price.
+    """
+    priced = [share for share in workloads if share.name != UNALLOCATED and not share.gpus_requested]
+    requested = sum(share.cpu_requested * BYTES_PER_CORE + share.memory_requested for share in priced)
+    if not totals or not requested:
+        return 0.0
+    before, after = totals[0], totals[-1]
+    freed = (before.cpu - after.cpu) * BYTES_PER_CORE + before.memory - after.memory
+    return sum(share.monthly for share in priced) * min(freed / requested, 1.0)
+
+
 def _short_line(cluster: ComparisonReport, tuning: TuningReport, findings: int) -> str:
     """Return the cost, the saving, the repairs and the findings, in a line that fits a column."""
     current = cluster.candidates[0]
@@ -122,6 +137,8 @@ def _short_line(cluster: ComparisonReport, tuning: TuningReport, findings: int) 
         parts = [f"Costs about {cost} a month" if cluster.is_estimate else f"Costs {cost} a month"]
     if tuning.saving is not None and tuning.saving > 0:
         parts.append(f"can save {money(tuning.saving, tuning.currency)}")
+    elif current.allocation and (freed := freed_cost(current.allocation.by_workload, tuning.totals)) >= 1:
+        parts.append(f"can free requests that cost {money(freed, cluster.currency)}")
     repairs = sum(change.is_repair for change in tuning.changes)
     counts = {"repair": repairs, "other change": len(tuning.changes) - repairs, "finding": findings}
     numbers = ", ".join(f"{count:,} {noun if count == 1 else noun + 's'}" for noun, count in counts.items())

@@ -125,7 +125,8 @@ def _run_errors(scenario: Scenario) -> Iterator[None]:
     except RecursionError:
         raise RunError(INVALID, "spec: nests too deep") from None
     except PrometheusError as error:
-        raise RunError(PROMETHEUS_UNAVAILABLE, error.problem) from None
+        message = f"{error.problem}: {error.chart_advice}" if error.chart_advice else error.problem
+        raise RunError(PROMETHEUS_UNAVAILABLE, message) from None
     except (ConnectionSettingsError, SnapshotError) as error:
         raise RunError(CLUSTER_UNAVAILABLE, str(error)) from None
     except Failures as failures:

@@ -180,5 +180,7 @@ class Scenario:
 def _digest(request: Request) -> bytes:
     """Return a hash of the request and of this release. Credentials rotate, and change no result."""
     if request.live is not None:
-        request = msgspec.structs.replace(request, live=msgspec.structs.replace(request.live, token="", ca=""))
+        request = msgspec.structs.replace(
+            request, live=msgspec.structs.replace(request.live, token="", ca="", secret={})
+        )
     return sha256(msgspec.json.encode([__version__, request], order="sorted")).hexdigest().encode()

@@ -10,7 +10,7 @@ def test_each_reader_gets_its_own_name_of_a_setting():
     with simulation_terms(knows_fields=False):
         assert f"{Term.PRICES}" == "--prices"
         with resource_terms():
-            assert f"{Term.PRICES}" == "the operator's --simulation-prices"
+            assert f"{Term.PRICES}" == "the chart's simulations.prices.book"
     assert f"{Term.PRICES}" == "spec.prices.file"
 
 

@@ -39,4 +39,4 @@ def test_a_container_without_room_for_one_run_refuses_it(monkeypatch):
     with pytest.raises(RunError) as refused:
         asyncio.run(three_runs())
     assert refused.value.outcome.reason == "LimitExceeded"
-    assert "spec.run.executor: Job" in refused.value.outcome.message
+    assert "operator.resources.limits.memory" in refused.value.outcome.message

@@ -2,7 +2,8 @@
 
 import pytest
 
-from stowplan_autoscaling.results.allocation import BillSplit
+from stowplan_autoscaling.results.allocation import UNALLOCATED, BillSplit, Share
+from stowplan_autoscaling.tuning.result import Point
 from stowplan_operator.handlers.observed import observed
 from stowplan_operator.handlers.simulations.advice import with_novelty
 from stowplan_operator.handlers.simulations.review_metrics import review_families
@@ -10,7 +11,7 @@ from stowplan_operator.handlers.simulations.runs import Known
 from stowplan_operator.handlers.simulations.status import run_status, simulation_progress
 from stowplan_operator.handlers.transitions import happenings
 from stowplan_operator.resources.simulation import SimulationStatus
-from stowplan_operator.simulations.review import cost_split
+from stowplan_operator.simulations.review import cost_split, freed_cost
 
 LINE = "Costs 900 USD a month. 1 repair, 0 other changes, 2 findings."
 
@@ -39,9 +40,11 @@ def test_a_saving_that_was_not_estimated_has_no_sample():
 
 
 def test_the_long_answer_stands_once_and_survives_a_restart():
-    status = after_night({}, 1, {"repairCount": 1, "hash": "a"})
+    status = after_night({}, 1, {"repairCount": 1, "hash": "a"}, warnings=["A warning."])
+    assert (str(status).count("A warning."), LINE in str([status["conditions"], status["result"]])) == (1, False)
     SimulationStatus.model_validate(status)
-    assert status["summary"] == {"state": "Completed", "outcome": "NeedsRepair", "findingCount": 2, "message": LINE}
+    columns = {"state": "Completed", "outcome": "NeedsRepair", "headline": "NeedsRepair", "findingCount": 2}
+    assert status["summary"] == {**columns, "message": LINE}
     assert (str(status).count("A long answer."), status["lastResult"]["message"]) == (1, "A long answer.")
     assert run_status(review(status), status["result"], 0) == status
 
@@ -83,3 +86,13 @@ def test_the_series_of_the_cost_add_up_to_the_bill(usage, parts):
     families = review_families([review({"lastResult": {"costPerMonth": split}})], {})
     (cost,) = (family for family in families if family.name == "stowplan_review_cost_per_month")
     assert {sample.labels["part"]: sample.value for sample in cost.samples} == {**parts, "not_requested": 200.5}
+
+
+def test_freed_requests_are_priced_without_gpus_and_unrequested_room():
+    shares = [
+        Share(name="Deployment shop/web", monthly=600, cpu_requested=10, memory_requested=80 << 30),
+        Share(name="Deployment ml/model", monthly=9000, cpu_requested=1, gpus_requested=4),
+        Share(name=UNALLOCATED, monthly=500),
+    ]
+    totals = [Point(name="", cost=0, replica_hours=0, cpu=cpu, memory=80 << 30, risk=0) for cpu in (11, 6)]
+    assert (freed_cost(shares, totals), freed_cost(shares, totals[:1])) == (150, 0)

@@ -3,6 +3,7 @@
 import asyncio
 from dataclasses import replace
 
+import pytest
 from prometheus_client import CollectorRegistry
 
 from stowplan_operator.handlers.objects import Objects
@@ -13,7 +14,8 @@ from stowplan_operator.handlers.simulations.planning import Work
 from stowplan_operator.handlers.simulations.runs import Run
 from stowplan_operator.handlers.simulations.settings import SimulationSettings, allowance_of
 from stowplan_operator.handlers.workers.deployments import DeploymentSettings
-from stowplan_operator.simulations.messages import Trial
+from stowplan_operator.simulations.messages import RunError, Trial
+from stowplan_operator.simulations.prometheus_secret import endpoint_of
 
 
 def wanted(name, trial=None):
@@ -95,3 +97,26 @@ def test_retries_wait_behind_a_question_that_was_due_before_them(monkeypatch, tm
         return started
 
     assert asyncio.run(play()) == ["a", "b", "c", "a again"]
+
+
+def test_only_the_first_prometheus_gets_the_secret(tmp_path):
+    urls = ("https://mimir.test", "https://other.test")
+    settings = SimulationSettings(live=True, prometheus=urls, prometheus_secret=str(tmp_path))
+    metrics = SimulationMetrics(CollectorRegistry(), Objects())
+    runs = service.SimulationService(None, settings, DeploymentSettings(namespace="ns"), metrics)
+    first, other = (allowance_of({"live": {"prometheusURL": url}}, settings).live for url in urls)
+    with pytest.raises(RunError, match=r"prometheusSecret.*none of the keys token"):
+        runs._live(first, [])
+    (tmp_path / "token").write_text("\ufeffhunter2\r\n")
+    assert (runs._live(first, []).secret, runs._live(other, []).secret) == ({"token": "hunter2"}, {})
+
+
+@pytest.mark.parametrize("key", ["headers", "tls.crt", "tls.key", "ca.crt", "token"])
+def test_an_error_about_the_secret_quotes_no_value(tmp_path, key):
+    with pytest.raises(RunError, match="prometheusSecret") as refused:
+        endpoint_of("https://mimir.test", {key: "hunter2\nhunter2"}, tmp_path)
+    assert "hunter2" not in str(refused.value)
+
+
+def test_a_run_in_the_operators_pod_gets_the_allowed_memory():
+    assert allowance_of({}, SimulationSettings(max_memory=6 << 30)).memory == 6 << 30

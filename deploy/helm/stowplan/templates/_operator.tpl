@@ -9,9 +9,10 @@
 {{- $container := first $pod.containers }}
 {{- $image := include "stowplan.image" $root }}
 
-{{- $_ := set $deployment.spec "replicas" $operator.replicas }}
+{{- if eq $values.workers.runtime "none" }}{{ $_ := set $deployment.spec "replicas" 1 }}{{ end }}
+{{- if not (kindIs "invalid" $operator.replicas) }}{{ $_ := set $deployment.spec "replicas" $operator.replicas }}{{ end }}
 {{- $_ := merge $template.metadata.labels $operator.podLabels $values.commonLabels }}
-{{- with $operator.podAnnotations }}{{ $_ := set $template.metadata "annotations" . }}{{ end }}
+{{- with $operator.podAnnotations }}{{ $_ := mergeOverwrite $template.metadata.annotations . }}{{ end }}
 
 {{- $_ := unset $pod "priorityClassName" }}
 {{- range $key, $value := pick $operator "nodeSelector" "tolerations" "affinity" "priorityClassName" "schedulerName" }}
@@ -38,7 +39,7 @@
 {{- end }}
 {{- end }}
 {{- end }}
-{{- $_ := mergeOverwrite $container.resources $operator.resources }}
+{{- include "stowplan.resources" (list $values $container.resources) }}
 
 {{- $args := list }}
 {{- range $container.args }}
@@ -60,10 +61,24 @@
 {{- fail "simulations.live.prometheusURLs needs simulations.live.enabled=true" }}
 {{- end }}
 {{- range $values.simulations.live.prometheusURLs }}{{ $args = append $args (printf "--simulation-prometheus=%s" .) }}{{ end }}
+{{- with $values.simulations.live.prometheusSecret }}
+{{- if not $values.simulations.live.prometheusURLs }}{{ fail "simulations.live.prometheusSecret needs simulations.live.prometheusURLs" }}{{ end }}
+{{- /* Optional, so that a missing Secret fails the runs and not the scheduler. */}}
+{{- $volume := dict "name" "stowplan-prometheus" "secret" (dict "secretName" . "optional" true) }}
+{{- $mount := dict "name" $volume.name "mountPath" "/etc/stowplan-prometheus" "readOnly" true }}
+{{- $_ := set $pod "volumes" (append $pod.volumes $volume) }}
+{{- $_ := set $container "volumeMounts" (append $container.volumeMounts $mount) }}
+{{- $args = append $args (printf "--simulation-prometheus-secret=%s" $mount.mountPath) }}
+{{- end }}
 {{- range $name, $value := $values.simulations.live.clusterLabels }}{{ $args = append $args (printf "--simulation-cluster-label=%s=%s" $name $value) }}{{ end }}
 {{- range $values.simulations.daskAddresses }}{{ $args = append $args (printf "--simulation-dask=%s" .) }}{{ end }}
 {{- with $values.simulations.maxTime }}{{ $args = append $args (printf "--simulation-max-time=%s" .) }}{{ end }}
-{{- with $values.simulations.maxMemory }}{{ $args = append $args (printf "--simulation-max-memory=%s" .) }}{{ end }}
+{{- with include "stowplan.runMemory" $values }}{{ $args = append $args (printf "--simulation-max-memory=%s" .) }}{{ end }}
+{{- with $values.simulations.maxDisk | default (include "stowplan.runMemory" $values) }}
+{{- $disk := max 512 (include "stowplan.mebibytes" .) }}
+{{- $args = append $args (printf "--simulation-max-disk=%dMi" $disk) }}
+{{- range $pod.volumes }}{{ if eq .name "tmp" }}{{ $_ := set .emptyDir "sizeLimit" (printf "%dMi" (mul 2 $disk)) }}{{ end }}{{ end }}
+{{- end }}
 {{- with $values.simulations.jobs.maxMemory }}{{ $args = append $args (printf "--simulation-job-max-memory=%s" .) }}{{ end }}
 {{- with $operator.logLevel }}{{ $args = append $args (printf "--log-level=%s" .) }}{{ end }}
 {{- with $operator.logFormat }}{{ $args = append $args (printf "--log-format=%s" .) }}{{ end }}

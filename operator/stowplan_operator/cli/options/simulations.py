@@ -26,6 +26,10 @@ _OPTIONS: Final = (
         help="Most memory of one run in a child process.",
     ),
     click.option(
+        "--simulation-max-disk", default="512Mi", show_default=True, callback=size, metavar="SIZE",
+        help="Largest size of the files of one run in a child process. Keep it below the sizeLimit of /tmp.",
+    ),
+    click.option(
         "--simulation-concurrency", type=click.IntRange(1, 64), default=1, show_default=True, metavar="NUMBER",
         help="Runs at the same time.",
     ),
@@ -48,6 +52,10 @@ _OPTIONS: Final = (
     ),
     click.option("--simulation-prometheus-token-file", type=_FILE, help="A bearer token for the first Prometheus."),
     click.option("--simulation-prometheus-ca", type=_FILE, help="CA certificates (PEM) for the first Prometheus."),
+    click.option(
+        "--simulation-prometheus-secret", type=click.Path(exists=True, file_okay=False),
+        help="A mounted Secret with headers, credentials and certificates for the first Prometheus.",
+    ),
     click.option("--simulation-prices", metavar="FILE", help="A price book, as for --prices. Each run reads it anew."),
     click.option("--simulation-catalog", metavar="FILE", help="A catalog, as for --catalog. Each run reads it anew."),
     click.option(

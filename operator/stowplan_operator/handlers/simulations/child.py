@@ -111,7 +111,7 @@ async def _run(request: Request, folder: str, max_disk: int, tell: Callable[[str
                 tell(line)
             # The kubelet evicts a pod whose emptyDir is over its limit, with the schedulers in it.
             if await asyncio.to_thread(_size, folder) > max_disk:
-                advice = "simulate less, or lengthen spec.sampling.period"
+                advice = "raise the chart's simulations.maxDisk, simulate less, or lengthen spec.sampling.period"
                 raise RunError(LIMIT_EXCEEDED, f"it wrote more than {max_disk >> 20}Mi of results: {advice}")
     finally:
         for stop in (process.terminate, process.kill):

@@ -44,7 +44,7 @@ class ChildMemory:
             raise RunError(
                 LIMIT_EXCEEDED,
                 f"the operator's container can spare {max(granted, 0) >> 20}Mi of memory, and a run needs at least "
-                f"{MIN_MEMORY >> 20}Mi: raise the container's limit, or use spec.run.executor: Job",
+                f"{MIN_MEMORY >> 20}Mi: raise the container's limit with the chart's operator.resources.limits.memory",
             )
         self._reserved += granted
         try:

@@ -85,6 +85,7 @@ class SimulationMetrics(Collector):
     def _of_results(self) -> Iterator[GaugeMetricFamily]:
         """Yield what the last completed run of each Simulation found."""
         succeeded = _family("stowplan_simulation_succeeded", "Whether the last run of a scheduled Simulation finished.")
+        reviewed = _family("stowplan_review_succeeded", "Whether the last run of a review finished.")
         ended = _family("stowplan_simulation_last_result_timestamp_seconds", "When the last completed run ended.")
         cost = _family("stowplan_simulation_cost_per_hour", "Predicted mean cost of the baseline's nodes per hour.")
         statuses = _family("stowplan_drill_status", "1 for the status of a drill.", "drill", "target", "status")
@@ -94,6 +95,8 @@ class SimulationMetrics(Collector):
             result = mapping(each.status.get("result"))
             if schedule_of(each) and result and result.get("reason") not in WAITING:
                 succeeded.add_metric((each.name,), float(result.get("reason") == COMPLETED))
+            if "tune" in mapping(each.spec.get("run")) and result and result.get("reason") not in WAITING:
+                reviewed.add_metric((each.name,), float(result.get("reason") == COMPLETED))
             result = last_result(each.status)
             if (moment := time_of(result, "completionTime")) is not None:
                 ended.add_metric((each.name,), moment // NANOSECONDS)
@@ -109,7 +112,7 @@ class SimulationMetrics(Collector):
                     headroom.add_metric((each.name,), factor)
                 if "durationSeconds" in drill:
                     upgrade.add_metric((each.name,), integer(drill["durationSeconds"]))
-        yield from (succeeded, ended, cost, statuses, headroom, upgrade)
+        yield from (succeeded, reviewed, ended, cost, statuses, headroom, upgrade)
 
     def _of_answers(self) -> Iterator[GaugeMetricFamily]:
         """Yield the outcomes, savings and findings of the last completed run of each Simulation."""

@@ -34,6 +34,7 @@ from stowplan_operator.simulations.messages import (
     ReviewSeries,
     RunError,
 )
+from stowplan_operator.simulations.prometheus_secret import read_secret
 
 from . import jobs, reports
 from .advice import with_novelty
@@ -224,7 +225,13 @@ class SimulationService:
         if not allowance.is_job:
             async with self._child_memory.reserved(request.memory) as memory:
                 limited = msgspec.structs.replace(request, memory=memory)
-                return await run_child(limited, key=run.key, tell=tell, keeps_files=lambda: not self._is_leading)
+                return await run_child(
+                    limited,
+                    max_disk=self._settings.max_disk,
+                    key=run.key,
+                    tell=tell,
+                    keeps_files=lambda: not self._is_leading,
+                )
         return await self._jobs.run(run, request, tell)
 
     def _note_progress(self, key: str, line: str) -> None:
@@ -245,7 +252,8 @@ class SimulationService:
         except OSError as error:
             message = f"the operator's token or CA file for Prometheus cannot be read: {error.strerror}"
             raise RunError(PROMETHEUS_UNAVAILABLE, message) from None
-        return msgspec.structs.replace(live, token=token, ca=ca, profiles=active)
+        secret = read_secret(settings.prometheus_secret) if settings.prometheus_secret and is_first else {}
+        return msgspec.structs.replace(live, token=token, ca=ca, secret=secret, profiles=active)
 
     def _load_reviews(self, reviews: dict[str, Observed]) -> None:
         """Export the series of these reviews alone. They come from the stored reports, so a new leader has them too."""

@@ -11,20 +11,29 @@ from pydantic import ValidationError
 
 from stowplan_autoscaling.spec.errors import field_error
 from stowplan_autoscaling.spec.run import LiveSpec, RunSpec
-from stowplan_operator.simulations.messages import INVALID, LIMIT_EXCEEDED, NOT_ALLOWED, URL_REFUSED, Live, RunError
+from stowplan_operator.simulations.messages import (
+    INVALID,
+    LIMIT_EXCEEDED,
+    MAX_DISK_BYTES,
+    NOT_ALLOWED,
+    URL_REFUSED,
+    Live,
+    RunError,
+)
 
 MIN_MEMORY: Final = 256 << 20
-_DEFAULT_MEMORY: Final = 1 << 30
+_JOB_MEMORY: Final = 1 << 30
 _REVIEW_JOB_MEMORY: Final = 4 << 30
 _LABEL_NAME: Final = re.compile(r"[A-Za-z_][A-Za-z0-9_]*")
 
 
 @dataclass(frozen=True, slots=True, kw_only=True, repr=False)
 class SimulationSettings:
-    """These are the operator's --simulation-* flags. The token and the CA belong to the first URL of `prometheus`."""
+    """These are the operator's --simulation-* flags. All credentials belong to the first URL of `prometheus`."""
 
     max_seconds: float = 7200.0
     max_memory: int = 1 << 30
+    max_disk: int = MAX_DISK_BYTES
     concurrency: int = 1
     retry_seconds: float = 120.0
     live: bool = False
@@ -32,6 +41,7 @@ class SimulationSettings:
     cluster_labels: Mapping[str, str] = field(default_factory=dict)
     prometheus_token_file: str | None = None
     prometheus_ca_file: str | None = None
+    prometheus_secret: str | None = None
     prices_file: str | None = None
     catalog_file: str | None = None
     dask: tuple[str, ...] = ()
@@ -54,7 +64,7 @@ class Allowance:
 
 
 def allowance_of(run: Mapping[str, Any], settings: SimulationSettings) -> Allowance:
-    """Check spec.run against the settings. A RunError names the field, and the flag that would allow it."""
+    """Check spec.run against the settings. A RunError names the field, and the value that would allow it."""
     try:
         spec = RunSpec.model_validate(run)
     except ValidationError as error:
@@ -64,20 +74,29 @@ def allowance_of(run: Mapping[str, Any], settings: SimulationSettings) -> Allowa
         raise RunError(INVALID, "spec.run.gateOnly: excludes schedule and drills; a gate has rollout.gate.drills")
     is_job = spec.executor == "Job"
     if is_job and not settings.jobs:
-        raise RunError(NOT_ALLOWED, "spec.run.executor: Job needs the operator's flag --simulation-jobs")
+        raise RunError(
+            NOT_ALLOWED, "spec.run.executor: Job needs the chart's simulations.jobs.enabled (--simulation-jobs)"
+        )
     if (spec.executor == "Dask") != bool(spec.dask_address):
         raise RunError(INVALID, "spec.run.daskAddress: must be set for the executor Dask, and only for it")
     if spec.dask_address and spec.dask_address not in settings.dask:
-        raise RunError(URL_REFUSED, "spec.run.daskAddress: is not among the operator's --simulation-dask addresses")
+        raise RunError(
+            URL_REFUSED, "spec.run.daskAddress: is not in the chart's simulations.daskAddresses (--simulation-dask)"
+        )
     seconds = settings.max_seconds if spec.timeout is None else spec.timeout / 1e9
     if seconds > settings.max_seconds:
-        most = f"{settings.max_seconds:g}s"
-        raise RunError(LIMIT_EXCEEDED, f"spec.run.timeout: must be at most {most} (--simulation-max-time)")
-    ceiling, flag = (settings.job_max_memory, "job-max-memory") if is_job else (settings.max_memory, "max-memory")
-    default = _REVIEW_JOB_MEMORY if is_job and spec.tune is not None else _DEFAULT_MEMORY
+        most = f"{settings.max_seconds:g}s, the chart's simulations.maxTime (--simulation-max-time)"
+        raise RunError(LIMIT_EXCEEDED, f"spec.run.timeout: must be at most {most}")
+    if is_job:
+        # A Job requests its whole limit, so it would wait for a larger node if it got the maximum.
+        default = _JOB_MEMORY if spec.tune is None else _REVIEW_JOB_MEMORY
+        ceiling, value = settings.job_max_memory, "simulations.jobs.maxMemory (--simulation-job-max-memory)"
+    else:
+        default = settings.max_memory
+        ceiling, value = settings.max_memory, "simulations.maxMemory (--simulation-max-memory)"
     memory = min(default, ceiling) if spec.memory is None else spec.memory
     if memory > ceiling:
-        raise RunError(LIMIT_EXCEEDED, f"spec.run.memory: must be at most {ceiling >> 20}Mi (--simulation-{flag})")
+        raise RunError(LIMIT_EXCEEDED, f"spec.run.memory: must be at most {ceiling >> 20}Mi, the chart's {value}")
     if memory < MIN_MEMORY:
         raise RunError(INVALID, f"spec.run.memory: must be at least {MIN_MEMORY >> 20}Mi")
     live = None if spec.live is None else _live(spec.live, settings, is_job=is_job)
@@ -86,17 +105,17 @@ def allowance_of(run: Mapping[str, Any], settings: SimulationSettings) -> Allowa
 
 def _live(spec: LiveSpec, settings: SimulationSettings, *, is_job: bool) -> Live:
     if not settings.live:
-        raise RunError(NOT_ALLOWED, "spec.run.live: needs the operator's flag --simulation-live")
+        raise RunError(NOT_ALLOWED, "spec.run.live: needs the chart's simulations.live.enabled (--simulation-live)")
     allowed = [url for url in settings.prometheus if spec.prometheus_url.rstrip("/") in {"", url.rstrip("/")}]
     if spec.prometheus_url and (not allowed or not spec.prometheus_url.rstrip("/")):
-        message = "spec.run.live.prometheusURL: is not among the operator's --simulation-prometheus URLs"
-        raise RunError(URL_REFUSED, message)
+        message = "is not in the chart's simulations.live.prometheusURLs (--simulation-prometheus)"
+        raise RunError(URL_REFUSED, f"spec.run.live.prometheusURL: {message}")
     if not all(_LABEL_NAME.fullmatch(name) for name in spec.cluster_labels):
         raise RunError(INVALID, "spec.run.live.clusterLabels: a name must be a Prometheus label name, such as cluster")
     for name, value in settings.cluster_labels.items():
         if spec.cluster_labels.get(name, value) != value:
-            message = f"spec.run.live.clusterLabels.{name}: is fixed by the operator's --simulation-cluster-label"
-            raise RunError(NOT_ALLOWED, message)
+            message = "is fixed by the chart's simulations.live.clusterLabels (--simulation-cluster-label)"
+            raise RunError(NOT_ALLOWED, f"spec.run.live.clusterLabels.{name}: {message}")
     return Live(
         # A Job has the credentials of its own pod.
         kubeconfig=None if is_job else settings.kubeconfig,

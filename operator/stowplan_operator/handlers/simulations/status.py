@@ -34,6 +34,7 @@ NOT_REQUESTED: Final = "NotRequested"
 _OF_EVERY_RESULT: Final = frozenset(fields_of(RunResult))
 _OF_THE_RUN: Final = frozenset({"reason", "progress", "report", "startTime", "completionTime", "requestedAt"})
 _LONGEST_COLUMN: Final = 160
+_SEE_LAST_RESULT: Final = "status.lastResult has the answer"
 
 
 def asks_to_run(simulation: Observed) -> bool:
@@ -83,11 +84,12 @@ def run_status(simulation: Observed, result: Result, now: int) -> dict[str, Any]
     # The answer stands once, in lastResult. Programs read that of a Simulation without a change in `result` too.
     shown = {name: value for name, value in judged(result).items() if name in _OF_EVERY_RESULT}
     if _has_change(simulation) and reason == COMPLETED:
-        message = "status.lastResult has the answer"
+        message = _SEE_LAST_RESULT
         shown = {name: value for name, value in result.items() if name in _OF_THE_RUN} | {"message": message}
     advice_line = text(mapping(last.get("advice")).get("summary"))
     if advice_line and reason == COMPLETED:
-        message = shown["message"] = advice_line
+        message = shown["message"] = _SEE_LAST_RESULT
+        shown.pop("warnings", None)
     ready = condition(READY, reason in {RUNNING, COMPLETED}, reason, message, generation)
     succeeded = replace(ready, type=SUCCEEDED, status="Unknown" if reason in {QUEUED, RUNNING} else ready.status)
     finished = condition(FINISHED, reason not in {QUEUED, RUNNING}, reason, message, generation)
