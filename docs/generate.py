@@ -37,21 +37,35 @@ _ENTRY_POINTS: Final = (
 )
 
 
-def _help_texts(context: click.Context, listed_under: dict[str, str]) -> str:
-    """Return the help of a command and of those below it. `listed_under` has the first command with each group."""
+def _help_texts(context: click.Context, described_under: dict[str, str]) -> str:
+    """Return the help of a command and of those below it. An option that an earlier command describes is only named.
+
+    `described_under` collects the first command for the text of each option. A command's main options always stay.
+    """
     command, path = context.command, context.command_path
-    paragraphs, links = [], []
+    paragraphs = []
+    shared: dict[str, list[str]] = {}
     for paragraph in command.get_help(context).split("\n\n"):
-        first = listed_under.setdefault(paragraph, path)
-        title, _, options = paragraph.partition(":\n  -")
-        if first != path and "\n" in options:
-            links.append(f'The options "{title}" are those of [`{first}`](#{first.replace(" ", "-")}).\n\n')
-        else:
+        title, *options = re.split(r"\n(?=  -)", paragraph)
+        if not options or title.startswith((" ", "Options:", "Common options:")):
             paragraphs.append(paragraph)
+            continue
+        own = []
+        for option in options:
+            first = described_under.setdefault("".join(option.split()), path)
+            if first == path:
+                own.append(option)
+            else:
+                flag = next(word for word in option.split() if word.startswith("--"))
+                shared.setdefault(first, []).append(f"`{flag}`")
+        if own:
+            paragraphs.append("\n".join([title, *own]))
     shown = "\n\n".join(paragraphs)
-    text = f"## {path}\n\n```text\n{shown}\n```\n\n{''.join(links)}"
+    text = f"## {path}\n\n```text\n{shown}\n```\n\n"
+    for first, flags in shared.items():
+        text += f"It also has these options of [`{first}`](#{first.replace(' ', '-')}): {', '.join(flags)}.\n\n"
     for name in command.list_commands(context) if isinstance(command, click.Group) else ():
-        text += _help_texts(click.Context(command.get_command(context, name), context, name), listed_under)
+        text += _help_texts(click.Context(command.get_command(context, name), context, name), described_under)
     return text
 
 
