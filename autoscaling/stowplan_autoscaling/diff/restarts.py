@@ -26,10 +26,11 @@ _SCALE_DOWN: Final = re.compile(
 
 @dataclass(frozen=True, slots=True)
 class Restarts:
-    """The workloads that a change rolls out, and the nodes that it replaces. Both happen once."""
+    """The workloads that a change rolls out, the nodes that it replaces, and its new Jobs. All happen once."""
 
     workloads: frozenset[str]
     nodes: frozenset[str]
+    jobs: frozenset[str] = frozenset()
 
 
 def restarts_between(before: LoadedSimulation, after: LoadedSimulation) -> Restarts | None:
@@ -46,7 +47,23 @@ def restarts_between(before: LoadedSimulation, after: LoadedSimulation) -> Resta
     )
     kept = {node for pool in before.pools if pool.given and not _shrinks(pool, pools[pool.name]) for node in pool.given}
     nodes = frozenset(kept & (outdated_nodes(after) - outdated_nodes(before)))
-    return Restarts(workloads, nodes) if workloads or nodes else None
+    jobs = new_jobs(before, after)
+    return Restarts(workloads, nodes, jobs) if workloads or nodes or jobs else None
+
+
+def new_jobs(before: LoadedSimulation, after: LoadedSimulation) -> frozenset[str]:
+    """Return the Jobs that a change adds. Each runs once, so it has no monthly cost."""
+    return frozenset(job.described for job in after.of("Job")) - {job.described for job in before.of("Job")}
+
+
+def with_new_jobs(control: LoadedSimulation, changed: LoadedSimulation) -> LoadedSimulation:
+    """Return a control that also runs the Jobs which a change adds."""
+    names = new_jobs(control, changed)
+    if not names:
+        return control
+    jobs = [job for job in changed.of("Job") if job.described in names]
+    digest = sha256(f"{control.digest} {[job.value for job in jobs]}".encode()).hexdigest()
+    return replace(control, objects=(*control.objects, *jobs), digest=digest)
 
 
 def with_equal_restarts(unchanged: LoadedSimulation, restarts: Restarts) -> LoadedSimulation:

@@ -228,6 +228,8 @@ class Control(ReportPart, frozen=True, kw_only=True):
     """Whether its cost is among them, and clearly differs from the baseline's."""
     ended_findings: tuple[Finding, ...] = ()
     """The baseline's findings that the restarts alone end."""
+    jobs: tuple[str, ...] = ()
+    """The change's new Jobs, which run in this cluster too."""
 
 
 class CandidateReport(ReportPart, frozen=True, kw_only=True):

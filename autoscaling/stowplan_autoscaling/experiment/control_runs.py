@@ -8,7 +8,7 @@ from pathlib import Path
 from typing import TYPE_CHECKING, Final
 
 from stowplan_autoscaling.diff.effects import changes_between
-from stowplan_autoscaling.diff.restarts import Restarts, restarts_between, with_equal_restarts
+from stowplan_autoscaling.diff.restarts import Restarts, restarts_between, with_equal_restarts, with_new_jobs
 from stowplan_autoscaling.kernel import SECOND
 from stowplan_autoscaling.results.records import TABLES, PodRecord
 
@@ -80,10 +80,10 @@ class ControlRunner:
         The result is empty if only one of the control and the change finishes its restarts, as when the change repairs
         a broken workload. Raises RunFailedError, OSError, and what the executor raises.
         """
-        loaded = {
-            Cell(number, f"{name}.restart-only", old.measures.seed): with_equal_restarts(old.loaded, restarts)
-            for number, (old, _) in enumerate(seeds)
-        }
+        loaded = {}
+        for number, (old, new) in enumerate(seeds):
+            cell = Cell(number, f"{name}.restart-only", old.measures.seed)
+            loaded[cell] = with_new_jobs(with_equal_restarts(old.loaded, restarts), new.loaded)
         runner = Runner(str(Path(self.root, _FOLDER)), loaded.__getitem__, self.stop)
         what = "replaying the same restarts without the change"
         runner.step(what, runner.missing(list(loaded)), self.executor, self.progress)

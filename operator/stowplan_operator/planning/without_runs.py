@@ -15,6 +15,7 @@ from stowplan_autoscaling.experiment.storage.directory import claimed
 from stowplan_autoscaling.experiment.storage.writing import write_comparison
 from stowplan_autoscaling.fitting.directory import CURRENT, PROPOSED, SIMULATION_FILE, claim_directory
 from stowplan_autoscaling.fitting.output import DATA
+from stowplan_autoscaling.results.notes import note
 from stowplan_autoscaling.results.review import Review
 from stowplan_autoscaling.spec.option_terms import WRITTEN_NAME
 
@@ -26,6 +27,8 @@ def answer_from(proposed: ProposedChange, review: Review) -> ComparisonReport:
     report = without_runs(
         review, proposed.gaps, proposed.warnings, name=WRITTEN_NAME, baseline=CURRENT, candidate=PROPOSED
     )
+    if proposed.base_warning and review.stage == "static":
+        report = replace(report, notes=(note("input-warning", proposed.base_warning, is_decisive=True),))
     return concluded(replace(report, rollouts=proposed.rollouts))
 
 

@@ -1,9 +1,13 @@
 """Pull requests that add or rename a Job, or edit a ScaledJob."""
 
+import json
+
 import pytest
 
 from stowplan_autoscaling.experiment import LocalExecutor
 from stowplan_operator.planning import plan
+from support import priced_clusters
+from support.drill_clusters import Cluster
 from support.pull_requests import workload
 
 
@@ -32,6 +36,18 @@ def test_a_renamed_job_is_a_new_one_whose_pod_runs(write, cluster):
     candidate = proposed(write([workload(), *cluster], [job("migrate-1")], [new]))
     assert candidate.outcome.word == "No harm found"
     assert [effect.workload for effect in candidate.workloads if effect.after.replicas] == ["Job default/migrate-2"]
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize(("options", "code"), [((), 0), (("--set=deploy/web:replicas=12",), 3)])
+def test_the_node_of_a_new_job_is_no_monthly_cost_and_hides_none(tmp_path, options, code):
+    large = job("import", cpu="3")
+    large["metadata"] |= {"namespace": "shop", "annotations": {"stowplan.io/run-time": "20m"}}
+    (tmp_path / "job.json").write_text(json.dumps(large))
+    full = Cluster(3, ["on-demand"]).deployment("web", 9, cpu="1200m")
+    gate = "--max-cost-increase=1%", "--fail-on=harm,not-evaluated"
+    text = priced_clusters.plan(tmp_path, full, "-q", "-f", tmp_path / "job.json", *gate, *options, code=code)
+    assert "The cost of running Job shop/import once is not counted." in text
 
 
 @pytest.mark.parametrize(

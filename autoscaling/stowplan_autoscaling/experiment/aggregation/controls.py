@@ -100,6 +100,7 @@ class Controls:
         return Control(
             workloads=tuple(sorted(restarts.workloads)),
             nodes=len(restarts.nodes),
+            jobs=tuple(sorted(restarts.jobs)),
             metrics={name: values for name, values in bands.items() if values is not None},
             moves_cost=self.sets_cost(candidate) and weigh(self._cost(candidate)) in {Weight.REAL, Weight.UNDECIDED},
             ended_findings=tuple(found for found in findings_of(self._untouched) if not is_in(found, restarted)),

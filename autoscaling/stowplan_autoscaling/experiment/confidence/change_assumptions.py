@@ -154,7 +154,9 @@ def _of_workloads(change: Changes, loaded: LoadedSimulation) -> Iterator[Note]:
         )
     guessed = [name for name in without_run_time(loaded.spec, loaded.objects) if name in change.affected]
     if guessed and loaded.spec.recording is not None:
-        assumed = f"the pods of {some_of(guessed)} are assumed to run for a minute, and the cost depends on that"
+        assumed = f"the pods of {some_of(guessed)} are assumed to run for a minute"
+        if any(Key.parse(name).kind != "Job" for name in guessed):
+            assumed += ", and the cost depends on that"
         yield note("run-time", assumed, remedy=f"state the real time with the annotation {RUN_TIME}")
     if flat := [name for gap in loaded.gaps for name in off_memory(gap, change, loaded)]:
         yield note(

@@ -10,6 +10,7 @@ from typing import TYPE_CHECKING, Final
 import numpy as np
 from numpy.typing import NDArray
 
+from stowplan_autoscaling.diff.restarts import new_jobs
 from stowplan_autoscaling.experiment.measures.footprints import RATES, Footprint, amounts_of
 from stowplan_autoscaling.experiment.measures.pool_use import PoolUse, is_autoscaled
 from stowplan_autoscaling.experiment.measures.run_tables import Floats
@@ -60,6 +61,7 @@ class RequestPrice:
     ) -> None:  # fmt: skip
         self._before, self._after, self._seeds = before, after, seeds
         self._scaled_by_hand = _edited_at(changes, "spec.replicas")
+        self.new_jobs = new_jobs(before.placement.loaded, after.placement.loaded)
         self.rolled_out = _edited_at(changes, "spec.template")
         growth = {name: np.array([self._growth(name, *runs) for runs in seeds]) for name in changes.workloads}
         self.growth = {name: table for name, table in growth.items() if table.any() or self._has_other_pods(name)}
@@ -231,6 +233,8 @@ class RequestPrice:
             # This is the price if CPU alone set the size of the pool, and if memory did.
             alone, together = np.zeros(2), 0.0
             for name, share in pool.shares.items():
+                if name in self.new_jobs:
+                    continue
                 growth = share * self.growth[name][seed, COMPUTE]
                 # The larger of the two clusters shows what the requests need.
                 uses = self._uses(name, pool.before, new if growth @ RATES > 0 else old)

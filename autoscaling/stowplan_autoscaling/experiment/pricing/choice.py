@@ -172,7 +172,8 @@ def _price_of_whole_runs(price: RequestPrice, seeds: Sequence[tuple[Measures, Me
 
 def _share_of_bill(price: RequestPrice, baseline: Measures) -> float:
     """Return what the added requests cost a month at the cluster's mean price, which includes its overhead."""
-    added = sum(float(growth.mean(axis=0)[COMPUTE] @ RATES) for growth in price.growth.values())
+    lasting = (growth for name, growth in price.growth.items() if name not in price.new_jobs)
+    added = sum(float(growth.mean(axis=0)[COMPUTE] @ RATES) for growth in lasting)
     requested = sum(float(np.array([use.cpu, use.memory]) @ RATES) for use in baseline.pools or ())
     return baseline.values[_MONTHLY] * added / requested if requested else 0.0
 

@@ -5,6 +5,7 @@ from __future__ import annotations
 from stowplan_autoscaling.experiment.amounts import money
 from stowplan_autoscaling.experiment.comparison import Control
 from stowplan_autoscaling.experiment.judging.subject import Subject
+from stowplan_autoscaling.spec.errors import some_of
 
 from .parts import MONTHLY
 
@@ -16,6 +17,9 @@ def bill_sentences(subject: Subject) -> str:
         return ""
     currency = subject.report.currency
     of_restarts = control.metrics[MONTHLY].median - subject.baseline.metrics[MONTHLY].median
+    if control.jobs:
+        restart = f", and neither is the {_restart(control)}" if control.workloads or control.nodes else ""
+        return f"The cost of running {some_of(control.jobs)} once is not counted{restart}."
     bill = _movement(of_restarts + cost.median, currency)
     if abs(cost.median) <= cost.tolerance:
         return f"The bill would {bill}, as it would after any {_restart(control)}."

@@ -111,6 +111,8 @@ class ProposedChange:
         """The updates of Jobs that the API server would refuse. A run does not know the Jobs that have finished."""
         self.deleted_jobs: list[StaticFinding] = []
         """The running Jobs that KEDA would delete."""
+        self.base_warning = ""
+        """The one of the warnings that names the objects which were taken from the base."""
         self._has_namespaces = False
         self._needs_run = bool(proposal.migrate or not proposal.base)
         self._cluster: Sequence[Object] = ()
@@ -258,7 +260,9 @@ class ProposedChange:
         if self._proposal.base:
             self._resolve_namespaces(objects)
             deployed = [value for values in self._old.files.values() for value in values]
-            objects = with_newer_objects(objects, deployed, self._pairs, self.warnings)
+            objects, self.base_warning = with_newer_objects(objects, deployed, self._pairs)
+            if self.base_warning:
+                self.warnings.append(self.base_warning)
         return with_shown_policy(objects, self._third_party)
 
     def against(self, cluster: Sequence[Object], recorded: Callable[[], Sequence[Object]] = tuple) -> Change | None:

@@ -29,13 +29,12 @@ _NAMED: Final = 3
 
 
 def with_newer_objects(
-    cluster: Sequence[Object], base: Sequence[Object], edits: Sequence[ObjectEdit], warnings: list[str]
-) -> list[Object]:
-    """Return the cluster's objects with those that only the base has, and add a warning that names them."""
+    cluster: Sequence[Object], base: Sequence[Object], edits: Sequence[ObjectEdit]
+) -> tuple[list[Object], str]:
+    """Return the cluster's objects with those that only the base has, and a line that names them, or ""."""
     newer = list(_newer(cluster, base, edits))
     if not newer:
-        return list(cluster)
-    warnings.append(_warning(list(map(_key, newer)), edits))
+        return list(cluster), ""
     # A budget that was renamed would otherwise overlap with itself, and so block every eviction on both sides.
     protected = [_pods_of(value) for value in newer if value["kind"] == "PodDisruptionBudget"]
     written = set(map(_key, base))
@@ -44,7 +43,7 @@ def with_newer_objects(
         for value in cluster
         if value["kind"] != "PodDisruptionBudget" or _key(value) in written or _pods_of(value) not in protected
     ]
-    return [*kept, *newer]
+    return [*kept, *newer], _warning(list(map(_key, newer)), edits)
 
 
 def _newer(cluster: Sequence[Object], base: Iterable[Object], edits: Sequence[ObjectEdit]) -> Iterator[Object]:
