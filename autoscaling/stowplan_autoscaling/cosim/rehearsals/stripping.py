@@ -88,6 +88,9 @@ def _without_state(manifest: Manifest, owners: Owners, gone: Collection[str]) ->
     if manifest.kind == "ReplicaSet" and owner is not None and not at(owner.value, "spec").get("paused"):
         # Its Deployment makes a new one, of the current template.
         return
+    if manifest.kind == "Job" and not manifest.dumped:
+        # A new Job runs in the replay, and has ended by the time that all pods and nodes are replaced.
+        return
     if manifest.kind == "StatefulSet":
         # All pods have to exist before any of them gets a node.
         manifest = changed(manifest, ("spec", "podManagementPolicy"), "Parallel")

@@ -68,7 +68,7 @@ def comparison_blocks(subject: Subject) -> list[Block]:
     if cells and candidate.control is not None and candidate.control.moves_cost:
         # So far, the first figure of the cluster's rows is the control's.
         untouched = _untouched_figures(subject)
-        columns.insert(2, Column("Restart only", "figure"))
+        columns.insert(2, Column("One-time only" if candidate.control.jobs else "Restart only", "figure"))
         cells = [[title, Cell(untouched.get(title.text, old.text)), old, new] for title, old, new in cells]
     if cells and (real := _real_figures(subject, releases)):
         columns.insert(1, Column("Real", "figure"))
