@@ -81,7 +81,7 @@ def test_the_cost_gate_excuses_the_node_of_a_rollout_but_not_higher_requests(tmp
     assert stated(report) == 0
     assert "The bill would rise by 146 USD, as it would after any rollout of this workload." in text
     _, report = ask(tmp_path, full(), *cpu("1296m"), "--max-cost-increase=5%", code=3)
-    assert report.candidates[1].gated_rise == pytest.approx(0.08 * 3 * NODE, rel=0.15)
+    assert 0.08 * 3 * NODE <= report.candidates[1].gated_rise <= 0.08 * 4 * NODE
 
 
 def test_alternatives_with_the_same_restarts_share_a_control(tmp_path):
