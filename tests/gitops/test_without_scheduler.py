@@ -59,6 +59,8 @@ class Site:
         options = [word.replace(path, str(self.folder / "secret")) for word in options]
         (self.folder / "prices.csv").write_text("type,price,currency\nsize-4,0.50,EUR\n")
         options.append(f"--simulation-prices={self.folder / 'prices.csv'}")
+        if self.operator is None:
+            add_operator_pods(self.bench)
         self.operator = self.bench.operator(self.folder, options=options)
         self.operator.patience = PATIENCE
         self.operator.start()
@@ -94,6 +96,27 @@ def guarding_server(url, port, folder):
     }}"""
 
 
+def add_operator_pods(bench):
+    """Do what the controllers and a kubelet would for the installed Deployment, so that the review sees its pods."""
+
+    def owned_by(owner):
+        reference = {"apiVersion": "apps/v1", "kind": owner["kind"], "controller": True}
+        reference |= {key: owner["metadata"][key] for key in ("name", "uid")}
+        return template["metadata"] | {"namespace": NAMESPACE, "ownerReferences": [reference]}
+
+    deployment = bench.kubectl.get("deployment", ACCOUNT, f"--namespace={NAMESPACE}")
+    spec = {key: deployment["spec"][key] for key in ("replicas", "selector", "template")}
+    template = spec["template"]
+    metadata = owned_by(deployment) | {"name": f"{ACCOUNT}-abc"}
+    owner = sure(bench.api.create({"apiVersion": "apps/v1", "kind": "ReplicaSet", "metadata": metadata, "spec": spec}))
+    running = {"phase": "Running", "conditions": [{"type": "Ready", "status": "True"}]}
+    for number in range(spec["replicas"]):
+        metadata = owned_by(owner) | {"name": f"{ACCOUNT}-abc-{number}"}
+        placed = template["spec"] | {"nodeName": f"node-{number}"}
+        pod = sure(bench.api.create({"apiVersion": "v1", "kind": "Pod", "metadata": metadata, "spec": placed}))
+        sure(bench.api.patch(pod, {"status": running}, subresource="status"))
+
+
 @pytest.fixture(scope="module")
 def site(rig, tmp_path_factory):
     folder = tmp_path_factory.mktemp("no-scheduler")
@@ -120,6 +143,7 @@ def test_it_completes_a_review_and_may_change_no_pod_node_or_volume(site):
     status = settled(site.api, site.operator, "nightly")
     assert conditions(status)["Succeeded"] == "True Completed", status
     assert "2,190 EUR" in status["summary"]["message"]
+    assert NAMESPACE not in str([status["lastResult"].get(part) for part in ("findings", "advice")])
     assert site.may("list", "pods", namespace="shop")
     # What is denied in its own namespace is not granted for the whole cluster either.
     assert [request for request in FORBIDDEN if site.may(*request, namespace=NAMESPACE)] == []

@@ -30,6 +30,7 @@ patches:
     - {op: replace, path: /rules/4/verbs, value: [list, delete]}
     - {op: test, path: /rules/5/resources, value: [poddisruptionbudgets]}
     - {op: replace, path: /rules/5/verbs, value: [list, delete]}
+# No pod waits for this operator, so one replica is enough, and it may be away while its node is drained.
 - target:
     kind: Deployment
     name: stowplan-operator
@@ -38,3 +39,4 @@ patches:
     - {op: replace, path: /spec/template/spec/containers/0/args/2, value: --runtime=none}
     - {op: remove, path: /spec/template/spec/priorityClassName}
     - {op: replace, path: /spec/replicas, value: 1}
+    - {op: add, path: /spec/template/metadata/annotations/stowplan.io~1min-ready, value: "0"}

@@ -9,7 +9,10 @@
 {{- $container := first $pod.containers }}
 {{- $image := include "stowplan.image" $root }}
 
-{{- if eq $values.workers.runtime "none" }}{{ $_ := set $deployment.spec "replicas" 1 }}{{ end }}
+{{- if eq $values.workers.runtime "none" }}
+{{- $_ := set $deployment.spec "replicas" 1 }}
+{{- $_ := set $template.metadata.annotations "stowplan.io/min-ready" "0" }}
+{{- end }}
 {{- if not (kindIs "invalid" $operator.replicas) }}{{ $_ := set $deployment.spec "replicas" $operator.replicas }}{{ end }}
 {{- $_ := merge $template.metadata.labels $operator.podLabels $values.commonLabels }}
 {{- with $operator.podAnnotations }}{{ $_ := mergeOverwrite $template.metadata.annotations . }}{{ end }}
