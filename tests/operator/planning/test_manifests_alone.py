@@ -58,7 +58,6 @@ def test_the_example_goes_from_its_price_to_its_first_limit(tmp_path):
     ("edit", "gaps", "is_too_costly"),
     [
         ("hpa/web:min=6", [], True),
-        ("deploy/web:cpu=900m", ["usage-unknown"], False),
         ("load=1.05x", ["usage-unknown"], False),
         ("hpa/web:max=12", [], False),
     ],

@@ -232,7 +232,6 @@ def _unknown_usage(change: Changes, loaded: LoadedSimulation) -> Iterator[Gap]:
     from stowplan_autoscaling.loading.queries.job_groups import runs_by_group
 
     costs = [(str(entry.target), entry) for entry in loaded.spec.demand if entry.costs is not None]
-    costs = [(name, entry) for name, entry in costs if name not in loaded.spec.assumed_load]
     tasks = [(str(each.target), each) for each in loaded.spec.workloads.tasks]
     known = {
         "cpu": {name for name, _ in costs} | {name for name, task in tasks if task.cpu is not None},

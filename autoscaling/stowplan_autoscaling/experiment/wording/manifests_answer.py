@@ -31,6 +31,9 @@ def manifests_answer(report: ComparisonReport, options: Sequence[str], patches: 
     nodes = counted(round(current.metrics["nodes.mean"].median), "node")
     lacks_pods = any(has_trait(found, Trait.LACKS_NODE | Trait.REFUSED) for found in current.findings)
     subject = "Some pods of these manifests would not run. The others" if lacks_pods else "These manifests"
+    headline = f"{subject} would cost {cost} a month, on {nodes}."
+    if not current.metrics["nodes.peak"].median:
+        headline = "No node would be launched for these manifests, so none of their pods would run."
     launches = [f"{found.title}." for found in current.explanations if found.code == "node-chosen"]
     cards = [
         finding_card(found, edit_command(found, options, patches), seeds=len(report.seeds))
@@ -40,7 +43,7 @@ def manifests_answer(report: ComparisonReport, options: Sequence[str], patches: 
     gaps = parts.coverage_lines(report.coverage) if report.coverage and report.coverage.gaps else []
     blocks: list[Block] = [
         parts.incomplete(report),
-        Paragraph(f"{subject} would cost {cost} a month, on {nodes}.", "headline"),
+        Paragraph(headline, "headline"),
         FindingList(cards, most=CARDS),
         Listing("Simulated nodes", launches, most=5),
         *(cost_tables.blocks_of(report) if with_costs else ()),

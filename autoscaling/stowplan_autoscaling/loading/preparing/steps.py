@@ -172,7 +172,10 @@ def prepared(manifests: Manifests, wanted: Setting, base: Setting, candidate: Ca
         "no demand for {}: the load is constant, at what the status of the HPA shows": list(observed),
     }
     users = schedulers.users_of(objects, spec)
-    scheduler = schedulers.with_default_profile(wanted.scheduler, base.scheduler, users)
+    # Manifests alone may have no system pod that stays with kube-scheduler, whose profile would then seem deleted.
+    scheduler = schedulers.with_default_profile(
+        wanted.scheduler, base.scheduler, users, even_unused=spec.has_manifests_alone
+    )
     left = schedulers.unscheduled(scheduler, users)
     return Prepared(
         objects=with_counted_budgets(objects, needs),

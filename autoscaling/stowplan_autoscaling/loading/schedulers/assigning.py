@@ -103,10 +103,14 @@ def users_of(objects: Sequence[Manifest], spec: SimulationSpec) -> dict[str, str
 
 
 def with_default_profile(
-    config: KubeSchedulerConfiguration, base: KubeSchedulerConfiguration, users: Mapping[str, str]
+    config: KubeSchedulerConfiguration,
+    base: KubeSchedulerConfiguration,
+    users: Mapping[str, str],
+    *,
+    even_unused: bool = False,
 ) -> KubeSchedulerConfiguration:
     """A second scheduler does not replace the first: pods that name none keep the default profile of `base`."""
-    if DEFAULT_SCHEDULER_NAME in profile_names(config) or DEFAULT_SCHEDULER_NAME not in users.values():
+    if DEFAULT_SCHEDULER_NAME in profile_names(config) or not (even_unused or DEFAULT_SCHEDULER_NAME in users.values()):
         return config
     source = base if DEFAULT_SCHEDULER_NAME in profile_names(base) else load_configuration(None)
     profile = next(each for each in source.profiles if each.scheduler_name == DEFAULT_SCHEDULER_NAME)
