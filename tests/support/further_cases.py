@@ -3,13 +3,13 @@
 from collections import Counter
 
 _STRIDE = 3
-_ALWAYS_WHOLE = ("rig", "oracle", "smoke")
+_ALWAYS_WHOLE = ("rig", "oracle", "smoke", "every_case")
 
 
 def further_cases(items):
     """Return the cases of each parametrized slow test other than its first, fourth, seventh and so on.
 
-    Every test function keeps a case. Smoke tests, and tests against the real Kubernetes programs, keep all of theirs.
+    Every test function keeps a case. Those with a marker of `_ALWAYS_WHOLE` keep all of theirs.
     """
     seen = Counter()
     further = []
