@@ -65,7 +65,7 @@ def comparison_blocks(subject: Subject) -> list[Block]:
     elif report.only or not releases:
         blocks = _workload_tables(report, candidate, effects)
     columns, cells = [Column("", "name", longest=40), *_SIDES], [list(map(Cell, row)) for row in rows]
-    if cells and candidate.control is not None and candidate.control.moves_cost:
+    if cells and not releases and _shows_control(candidate):
         # So far, the first figure of the cluster's rows is the control's.
         untouched = _untouched_figures(subject)
         columns.insert(2, Column("One-time only" if candidate.control.jobs else "Restart only", "figure"))
@@ -106,6 +106,10 @@ def _real_figures(subject: Subject, releases: AfterReleases | None) -> dict[str,
     return {_cost_title(report): _amount(monthly), "Nodes": _number(nodes) if nodes else ""}
 
 
+def _shows_control(candidate: CandidateReport) -> bool:
+    return candidate.control is not None and candidate.control.moves_cost
+
+
 def _untouched_figures(subject: Subject) -> dict[str, str]:
     """Return the figures of the cluster without the change and without its restarts, by the titles of their rows."""
     metrics = subject.baseline.metrics
@@ -138,7 +142,8 @@ def _release_rows(report: ComparisonReport, releases: AfterReleases) -> list[_Ro
 
 def _cluster_rows(subject: Subject) -> list[_Row]:
     """Return the cost, and the nodes and evictions if they change."""
-    report, today, changed = subject.report, subject.reference, subject.candidate
+    report, changed = subject.report, subject.candidate
+    today = subject.reference if _shows_control(changed) else subject.baseline
     differences = {found.metric: found for found in report.differences if found.candidate == changed.name}
     cost = differences.get(parts.MONTHLY) or differences.get("nodeHours")
     has_gaps = bool(report.coverage and report.coverage.gaps_of(changed.name))
@@ -155,7 +160,8 @@ def _cluster_rows(subject: Subject) -> list[_Row]:
     others: list[_Row] = []
     is_by_nodes = changed.priced_by == "nodes" and has_own_nodes(changed)
     if is_by_nodes and "nodes.mean" in today.metrics and "nodes.mean" in changed.metrics:
-        others.append(_side_by_side("Nodes", mean_nodes(today), mean_nodes(changed)))
+        of_restarts = mean_nodes(subject.reference) - mean_nodes(today)
+        others.append(_side_by_side("Nodes", mean_nodes(today), mean_nodes(changed) - of_restarts))
     # More evictions are a side effect, which has a line of its own.
     if subject.has_moved("evictions") and _evicts_fewer(subject):
         evictions = (side.metrics["evictions"].median for side in (today, changed))
