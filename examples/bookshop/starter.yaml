@@ -18,7 +18,6 @@ spec:
   nodePools:
   - name: general
     instanceTypes: [general-8]
-    zones: [zone-a, zone-b]
     max: 8
   # No Job is evicted: a node of this pool goes only once it is empty.
   - name: batch
