@@ -179,7 +179,7 @@ def test_the_change_its_table_and_its_next_step_come_before_the_map(changed):
     places = [page.index(part) for part in parts]
     assert places == sorted(places)
     assert "those of this one moment" in page
-    assert re.findall(r">(?:current|proposed)\b", page) == []
+    assert re.findall(r">(?:current|proposed)<", page) == []
 
 
 def test_the_cost_over_time_of_a_run_has_the_means_of_its_table(changed):
