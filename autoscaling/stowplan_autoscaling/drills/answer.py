@@ -20,7 +20,7 @@ from .cards import harm_cards, small_findings
 from .headline import headline
 from .next_step import Asked, next_step
 from .result import DrillReport, DrillResult
-from .wording import short_target
+from .wording import short_target, times
 
 _TONES: Final[Mapping[str, Tone]] = {
     "passed": "good",
@@ -70,7 +70,8 @@ def _patches(report: DrillReport) -> list[Listing]:
     """Return the exact edits with which the fixes were confirmed."""
     listings = []
     for written in report.patches:
-        listings.append(Listing(f"Confirmed edits, in {written.folder}/", written.edits))
+        listings.append(Listing(f"Confirmed edits, in {written.folder}/", written.outline))
+        listings.append(Listing("Their exact values", written.edits, is_folded=True))
         listings.append(Listing("Do this by hand", list(map(sentence, written.by_hand))))
     return listings
 
@@ -153,7 +154,7 @@ def _status(drill: DrillResult) -> Cell:
         status += f" (was {before.status})"
     elif before is not None and before.headroom and drill.headroom and before.headroom != drill.headroom:
         bound = "at least" if drill.is_at_least else "up to"
-        status += f", {bound} {drill.headroom:.1f}x (was {before.headroom:.1f}x)"
+        status += f", {bound} {times(drill.headroom)}x (was {times(before.headroom)}x)"
     elif before is not None and before.is_worse:
         status += " (worse)"
     return Cell(status, _TONES.get(drill.status, ""))

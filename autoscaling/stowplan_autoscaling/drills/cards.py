@@ -19,6 +19,7 @@ from stowplan_autoscaling.text.blocks import FindingCard, LabelledLine
 from stowplan_autoscaling.text.clauses import sentence
 
 from .result import DrillReport, DrillResult, Fix
+from .wording import times
 
 _Seen = tuple[DrillResult, Finding]
 _MOST_FIXES: Final = 2
@@ -83,16 +84,17 @@ def _the_drills(names: Sequence[str]) -> str:
 
 
 def _headroom(drill: DrillResult) -> str:
-    text = f"the cluster serves {'at least' if drill.is_at_least else 'up to'} {drill.headroom:g} times the load"
+    text = f"the cluster serves {'at least' if drill.is_at_least else 'up to'} {times(drill.headroom)} times the load"
     if drill.status == "passed" and drill.findings:
         limit = drill.findings[0]
         return " ".join([f"{text}. Beyond that, {finding_card(limit).title}.", *limit.why])
     return text
 
 
-def _gravity(drill: DrillResult) -> tuple[bool, int, bool]:
+def _gravity(drill: DrillResult) -> tuple[bool, int, bool, float]:
     is_worse = drill.before is not None and drill.before.is_worse
-    return not is_worse, -SEVERITY[drill.status], not any(fix.confirmed for fix in drill.fixes)
+    longest = max((harm.down_seconds for harm in drill.harms), default=0.0)
+    return not is_worse, -SEVERITY[drill.status], not any(fix.confirmed for fix in drill.fixes), -longest
 
 
 def _is_only_a_limit(same: Sequence[_Seen]) -> bool:

@@ -15,7 +15,7 @@ from stowplan_autoscaling.text.clauses import sentence
 from stowplan_autoscaling.text.durations import seconds
 
 from .result import DRAIN, DrillReport, DrillResult, worsened
-from .wording import short_names, short_target
+from .wording import short_names, short_target, times
 
 _FAULTS: Final = {
     "zone": "if zone {} is lost",
@@ -91,6 +91,9 @@ def _share(some: Sequence[DrillResult], drills: Sequence[DrillResult]) -> str:
 def _added_damage(report: DrillReport, worse: Sequence[DrillResult]) -> str:
     """Return the worst damage that the change adds. What the cluster suffers without it too is left out."""
     drill = _worst(worse)
+    if drill.status == "passed" and drill.before and drill.before.headroom:
+        old, new = times(drill.before.headroom), times(drill.headroom)
+        return f"the cluster would serve up to {new} times its load, and no longer {old} times"
     siblings = [other for other in report.drills if other.candidate == drill.candidate]
     objects = worsened(drill, report.baseline, siblings)
     return _damage(drill, objects) if objects and drill.status != "passed" else ""

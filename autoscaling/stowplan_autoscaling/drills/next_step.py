@@ -34,7 +34,7 @@ def next_step(report: DrillReport, asked: Asked) -> Paragraph:
         return _for_change(report, asked)
     statuses = set(report.statuses()) - {"not applicable"}
     if report.patches:
-        return _with_fixes(report, asked, "simulate the drills again", "If no drill gets worse, apply the patches.")
+        return _with_fixes(report, asked, "simulate all fixes together. If no drill gets worse, apply the patches.")
     if not statuses.isdisjoint({"failed", "degraded"}):
         return _step("accept the risk, or remove the cause of finding 1 and drill again.")
     if any(drill.gaps for drill in report.drills):
@@ -54,7 +54,9 @@ def _for_change(report: DrillReport, asked: Asked) -> Paragraph:
             return _step("do not apply an alternative that makes a drill worse.")
         if report.patches:
             return _with_fixes(
-                report, asked, "do not apply it as it is. Drill it", "If no drill gets worse, apply both."
+                report,
+                asked,
+                "do not apply it as it is. Simulate it with its fixes. If no drill gets worse, apply both.",
             )
         return _step("do not apply it.")
     if "not evaluated" in statuses:
@@ -69,11 +71,10 @@ def _for_change(report: DrillReport, asked: Asked) -> Paragraph:
     return _step(text)
 
 
-def _with_fixes(report: DrillReport, asked: Asked, start: str, end: str) -> Paragraph:
+def _with_fixes(report: DrillReport, asked: Asked, text: str) -> Paragraph:
     folder = str(Path(asked.results, report.patches[0].folder))
-    text = f"{start} with the patches in {folder}. {end}"
     if asked.arguments is None:
-        return _step(text)
+        return _step(f"{text} The patches are in {folder}.")
     edits = [edit for drill in report.drills for fix in drill.fixes if fix.confirmed for edit in fix.edits]
     words = ["stowplan", "drill", *asked.arguments, *set_options_beside(edits, asked.sets), "--patch", folder]
     return _step(text, shlex.join(words))

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+from collections import defaultdict
 from collections.abc import Sequence
 from pathlib import PurePosixPath
 from typing import Final
@@ -57,7 +58,9 @@ def write_fixes(
     if components is None:
         return report
     lines = tuple(map(_described, edits))
-    written = WrittenFixes(candidate=candidate, folder=folder, undo=undo, edits=lines, by_hand=tuple(by_hand))
+    written = WrittenFixes(
+        candidate=candidate, folder=folder, undo=undo, edits=lines, by_hand=tuple(by_hand), outline=_outline(edits)
+    )
     return replace(report, patches=(*report.patches, written))
 
 
@@ -79,6 +82,23 @@ def _edits_of(drill: DrillResult, origins: Origins) -> list[ObjectEdit]:
             source, old, new = edits[key]
             edits[key] = ObjectEdit(source + reason, old, merged(new, entry["patch"]))
     return list(edits.values())
+
+
+def _outline(edits: Sequence[ObjectEdit]) -> tuple[str, ...]:
+    targets: dict[str, list[str]] = defaultdict(list)
+    for edit in edits:
+        if edit.old is None:
+            spec = {name: value for name, value in edit.latest["spec"].items() if name != "selector"}
+            targets[f"added, with {shown_field(spec)}"].append(str(edit.target))
+            continue
+        changes = []
+        for field in fields_of(edit.old, edit.new):
+            if isinstance(field.new, dict):
+                changes.append(f"{field.name} set")
+            else:
+                changes.append(f"{field.name} {shown_field(field.old)} → {shown_field(field.new)}")
+        targets["; ".join(changes)].append(str(edit.target))
+    return tuple(f"{', '.join(names)}: {changes}" for changes, names in targets.items())
 
 
 def _described(edit: ObjectEdit) -> str:

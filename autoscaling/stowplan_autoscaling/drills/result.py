@@ -53,6 +53,8 @@ class WrittenFixes(ReportPart, HasRealNames, frozen=True, kw_only=True):
     undo: str
     edits: tuple[str, ...]
     by_hand: tuple[str, ...] = ()
+    outline: tuple[str, ...] = ()
+    """A line for each group of objects with the same edits, which names large values and does not spell them out."""
 
 
 class Before(ReportPart, frozen=True, kw_only=True):

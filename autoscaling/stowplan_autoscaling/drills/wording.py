@@ -28,6 +28,11 @@ def short_target(drill: DrillResult) -> str:
     return host if drill.kind in {"node", DRAIN} and not host.isdigit() else drill.target
 
 
+def times(headroom: float | None) -> str:
+    """Return a headroom with one decimal at most, since its search is no more exact."""
+    return f"{round(headroom or 1, 1):g}"
+
+
 def _gap(drill: DrillResult) -> list[str]:
     """Return why a drill is not evaluated."""
     return [gap.reason for gap in drill.gaps[:1] if drill.status == "not evaluated"]
