@@ -146,6 +146,18 @@ def why_not_cleared(loaded: LoadedSimulation, workload: str, container: str, res
     return None
 
 
+def cleared_memory_limit(loaded: LoadedSimulation, workload: str, container: str) -> float:
+    """Return the least limit to which a container's memory can be cut without a gap. It is infinite if none will do."""
+    worst = _worst_container(_demand_of(loaded, workload), container)
+    if worst is None:
+        return 0.0
+    return math.inf if worst.still_grows else max(worst.needed_memory, worst.peak_memory, _ample_memory(worst))
+
+
+def _ample_memory(worst: WorstContainer) -> float:
+    return min(_unseen_peak(worst.peak_memory), worst.high_water_mark or math.inf)
+
+
 def may_still_kill(incident: Incident, limit: float) -> bool:
     """Return whether a higher memory limit may not end the recorded OOM kills. A kill hides what was needed."""
     return incident.leaks or limit < CLEAR_RAISE * incident.memory_limit
@@ -347,7 +359,7 @@ def _memory_gap(worst: WorstContainer, workload: str, limit: float) -> Gap | Non
         reason = f"the memory of {subject} was still growing at {_mebibytes(worst.peak_memory)}, so its peak is unknown"
         remedy = "keep the limit until a longer history shows where it levels off"
         return new_gap("memory-peak-unknown", reason, remedy=remedy, workloads=[workload])
-    ample = min(_unseen_peak(worst.peak_memory), worst.high_water_mark or math.inf)
+    ample = _ample_memory(worst)
     if limit >= ample:
         return None
     reason = f"{subject} was sampled at up to {_mebibytes(worst.peak_memory)}, but may pass {shown} between samples"

@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from math import ceil, inf, isfinite
-from typing import Final
+from typing import TYPE_CHECKING, Final
 
 from stowplan_autoscaling.edits.field_paths import NULL
 from stowplan_autoscaling.edits.remedy import (
@@ -12,8 +12,8 @@ from stowplan_autoscaling.edits.remedy import (
     on_templates,
 )
 from stowplan_autoscaling.loading.manifests import Manifest
-from stowplan_autoscaling.loading.owners import at, entries
-from stowplan_autoscaling.loading.queries.limits import CLEAR_RAISE, limits_of
+from stowplan_autoscaling.loading.owners import Owners, at, entries
+from stowplan_autoscaling.loading.queries.limits import CLEAR_RAISE, cleared_memory_limit, limits_of
 from stowplan_autoscaling.spec.recording import Incident
 from stowplan_scheduler.quantity import NANOS, parse_quantity
 
@@ -21,6 +21,9 @@ from .cause import Cause, Fix, Next
 from .constraint import MemoryNeed
 from .room import quantity
 from .traits import Trait
+
+if TYPE_CHECKING:
+    from stowplan_autoscaling.loading.load import LoadedSimulation
 
 
 def _incidents(problem: Problem, holder: Manifest) -> list[Incident]:
@@ -68,11 +71,28 @@ def _used_memory(problem: Problem, holder: Manifest) -> Values:
 
 def _enough_limit(problem: Problem, holder: Manifest) -> Values:
     need = MemoryNeed.of(problem.evidence)
-    if not isfinite(_memory_limits(problem, holder).get(need.container, inf)):
+    limit = _memory_limits(problem, holder).get(need.container, inf)
+    if not isfinite(limit):
         return {}
     key = f"memoryLimit@{need.container}"
     # A recorded kill hides how much the container wanted, so the run understates it.
-    return {key: max(need.enough, _more_memory(problem, holder).get(key, need.enough), key=parse_quantity)}
+    amounts = [need.enough, _more_memory(problem, holder).get(key, need.enough)]
+    loaded, workload = problem.origins.loaded, problem.names[0]
+    today = _running_limit(loaded, workload, need.container)
+    if limit < today:
+        # The change cuts the limit, and a smaller cut has to pass the checks of `plan` too.
+        cleared = min(cleared_memory_limit(loaded, workload, need.container), today)
+        if not isfinite(cleared):
+            return {key: NULL}
+        amounts.append(_mebibytes(cleared))
+    return {key: max(amounts, key=parse_quantity)}
+
+
+def _running_limit(loaded: LoadedSimulation, workload: str, container: str) -> float:
+    """Return a container's memory limit in the snapshot's pods, or 0 if it has no pod."""
+    owners = Owners(loaded.objects)
+    pods = (pod for pod in loaded.of("Pod") if pod.dumped and owners.top(pod) == workload)
+    return max((limits_of(pod, "memory").get(container, 0.0) for pod in pods), default=0.0)
 
 
 def _enough_request(problem: Problem, holder: Manifest) -> Values:
