@@ -5,7 +5,7 @@ Times are seconds, cpu is cores, memory is bytes, shares are from 0 to 1. JSON a
 
 from __future__ import annotations
 
-from typing import Final, Literal, NamedTuple
+from typing import Any, Final, Literal, NamedTuple
 
 import msgspec
 
@@ -393,6 +393,13 @@ class FixEdit(ReportPart, HasRealNames, frozen=True, kw_only=True):
     value: str
 
 
+class FixAddition(ReportPart, frozen=True, kw_only=True):
+    """A fix that --set cannot make: the `manifests` of new objects, and the `edits` that go with them."""
+
+    manifests: tuple[dict[str, Any], ...]
+    edits: tuple[FixEdit, ...] = ()
+
+
 FixTrialResult = Literal["not-run", "fixed", "harmless", "failed"]
 """What a run of a finding's edits showed: nothing yet, that its symptom is gone, only that they do no harm, or that
 they do not work."""
@@ -440,6 +447,8 @@ class Finding(ReportPart, frozen=True, kw_only=True):
     why: tuple[str, ...] = ()
     """Whole sentences, with the cause first."""
     action: FindingAction | None = None
+    addition: FixAddition | None = None
+    """The fix, where it adds an object. No run has tried it."""
 
     @property
     def down_workload(self) -> str:

@@ -459,7 +459,7 @@ def _print_screen(report: ComparisonReport, showing: Showing, root: str, file: I
     from .output.answer import print_answer
 
     patches = None
-    if report.nodes:
+    if report.nodes or report.seeds:
         # An answer from the diff alone must not wait for this import.
         from stowplan_autoscaling.experiment.fixes.patches import fix_patches
 

@@ -101,7 +101,7 @@ def test_an_edit_that_no_run_can_try_is_no_next_step():
 
 def test_an_edit_that_adds_an_object_is_to_be_simulated_first():
     found = finding("oom-killed", OBJECTS[:1], kills=2, advice="add a node", adds_object=1)
-    assert found.action.text == "Simulate this from a file: add a node."
+    assert found.action.text == "Simulate this edit: add a node."
 
 
 def test_a_finding_about_a_change_says_what_would_happen():

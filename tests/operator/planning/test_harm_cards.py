@@ -12,7 +12,7 @@ def test_harm_in_the_rebuilt_cluster_has_the_command_that_repairs_it(tmp_path):
     cluster = Cluster(karpenter=["on-demand"]).deployment("web", 3, cpu="3")
     text = plan(tmp_path, cluster, "--set", "nodepool/default:spec.limits.cpu=4")
     assert "once pods and nodes are replaced" in text
-    (repair,) = [word for word in text.split() if word.startswith("nodepool/default:")]
+    *_, repair = [word for word in text.split() if word.startswith("nodepool/default:")]
     assert "No harm found" in plan(tmp_path, cluster, "--set", repair)
 
 

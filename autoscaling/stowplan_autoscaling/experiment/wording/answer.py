@@ -84,7 +84,7 @@ def answer_of(
     if report.review is None:
         blocks += _ranking(report)
     else:
-        of_change, told = _change_blocks(report, verdict, asked or Asked(options), details=details)
+        of_change, told = _change_blocks(report, verdict, asked or Asked(options), patches, details=details)
         blocks += of_change
         lines = _LINES_OF_CHANGE
     if report.seeds:
@@ -121,11 +121,11 @@ def _behind_gaps(report: ComparisonReport) -> list[Finding]:
 
 
 def _change_blocks(
-    report: ComparisonReport, verdict: Verdict, asked: Asked, *, details: bool
+    report: ComparisonReport, verdict: Verdict, asked: Asked, patches: Patches | None, *, details: bool
 ) -> tuple[list[Block], list[Finding]]:
     """Return the blocks below the headline about a change of a real cluster, and the findings that they tell."""
     subjects = [Subject(report, candidate) for candidate in report.candidates if not candidate.is_baseline]
-    command_of = partial(command_with_change, options=asked.options, change=asked.change)
+    command_of = partial(command_with_change, options=asked.options, change=asked.change, patches=patches)
     causes = {subject.candidate.name: causes_of(report, subject.candidate) for subject in subjects}
     told = [found for own in causes.values() for found in own]
     told += _behind_gaps(report)
@@ -272,6 +272,10 @@ def _open_questions(report: ComparisonReport, verdict: Verdict, subjects: Sequen
 
 def _fixed_line(found: Finding) -> str:
     """Return a problem that a change ends. Its nodes and their cost are left out, as they are not the saving."""
+    if found.code == "no-ready-pod":
+        return f"{named(found.objects)} would no longer go down."
+    if found.code == "pods-pending":
+        return f"Pods of {named(found.objects)} would no longer stay Pending."
     if found.code != "node-kept":
         return f"This would end: {sentence(finding_card(found).title)}"
     detail = str(found.evidence.get("detail", ""))

@@ -4,17 +4,26 @@ from __future__ import annotations
 
 import shlex
 from collections.abc import Iterator, Mapping, Sequence
+from hashlib import sha256
+
+import msgspec
 
 from stowplan_autoscaling.experiment import comparison
 from stowplan_autoscaling.results.findings.templates import capitalized, number_range
 from stowplan_autoscaling.results.findings.wording import action_of, advice_for_need, is_kept_anyway
-from stowplan_autoscaling.results.report import ClusterQuote, Finding, FixEdit
+from stowplan_autoscaling.results.report import ClusterQuote, Finding
 from stowplan_autoscaling.text.blocks import FindingCard, LabelledLine
 from stowplan_autoscaling.text.clauses import sentence
 from stowplan_autoscaling.text.durations import seconds
 
-Patches = Mapping[tuple[FixEdit, ...], str]
-"""The path of a patch, by the edits that it makes."""
+Patches = Mapping[str, str]
+"""The path of each patch that was written for a fix, by its `patch_name`."""
+
+
+def patch_name(found: Finding) -> str:
+    """Return a name that follows from a fix, so that a printed command keeps its meaning after other questions."""
+    content = found.addition.manifests if found.addition else found.edits
+    return f"{found.code}-{sha256(msgspec.json.encode(content)).hexdigest()[:6]}"
 
 
 def finding_card(found: Finding, command: str = "", *, seeds: int = 0) -> FindingCard:
@@ -27,7 +36,7 @@ def finding_card(found: Finding, command: str = "", *, seeds: int = 0) -> Findin
         lines += _quote_lines([found.quote, *found.further_quotes])
     if action := found.action or action_of(found):
         lines.append(LabelledLine(action.label, action.text))
-        command = command if found.edits else action.command
+        command = command if found.edits or found.addition else action.command
     elif found.trial == "failed":
         lines.append(LabelledLine("", "The usual edit for this cause was simulated, and did not help."))
     elif advice := advice_for_need(found):
@@ -79,11 +88,12 @@ def edit_command(found: Finding, options: Sequence[str], patches: Patches | None
     """Return the command that plans a finding's edits, or "". `options` name the cluster and its history."""
     from stowplan_autoscaling.results.findings.edits import set_argument
 
-    if not found.edits:
+    words, edits = ["stowplan", "plan", *options], found.edits
+    if patches and (path := patches.get(patch_name(found))):
+        words += ["--patch", path]
+        edits = found.addition.edits if found.addition else ()
+    elif not edits:
         return ""
-    words = ["stowplan", "plan", *options]
-    if patches and found.edits in patches:
-        return shlex.join([*words, "--patch", patches[found.edits]])
-    for edit in found.edits:
+    for edit in edits:
         words += ["--set", set_argument(edit)]
     return shlex.join(words)

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import shlex
+from collections.abc import Sequence
 from dataclasses import replace
 from typing import Final, NamedTuple
 
@@ -12,19 +13,22 @@ from stowplan_autoscaling.experiment.judging.stated_cost import (
 )
 from stowplan_autoscaling.experiment.judging.subject import Subject
 from stowplan_autoscaling.inputs.keys import Key
+from stowplan_autoscaling.inputs.replica_bounds import SCALER_GROUPS
 from stowplan_autoscaling.results.coverage import GapReport
+from stowplan_autoscaling.results.review import ObjectChange
 from stowplan_autoscaling.spec.errors import some_of
 from stowplan_autoscaling.text.blocks import Paragraph
 from stowplan_autoscaling.text.clauses import sentence
+from stowplan_scheduler.quantity import parse_quantity
 
 from . import parts
 from .effect import moves_to_spot, untested_setting
 from .failed_gate import gate_step
 from .growth import multiplies_load
 from .payback import measured_saving
-from .repeating import Asked
+from .repeating import Asked, GivenChange
 from .small_changes import awaits_cost
-from .verdict import Outcome, Verdict, outcome_of
+from .verdict import Outcome, Verdict, outcome_of, stated_change
 
 _ENOUGH_SEEDS: Final = 8
 
@@ -81,7 +85,8 @@ def _to_correct(correction: Correction | None, asked: Asked, *, is_load: bool) -
 
 
 def _to_evaluate(report: ComparisonReport, asked: Asked) -> tuple[str, str]:
-    if any(ruling.blocks and ruling.kind == "undecided" for ruling in report.rulings):
+    is_undecided = any(ruling.blocks and ruling.kind == "undecided" for ruling in report.rulings)
+    if is_undecided and len(report.seeds) < 2 * _ENOUGH_SEEDS:
         seeds = str(max(2 * len(report.seeds), _ENOUGH_SEEDS))
         return f"plan again with --seeds {seeds}, since more runs may settle this", asked.command(
             "plan", "--seeds", seeds
@@ -104,7 +109,22 @@ def _remedy(report: ComparisonReport, gap: GapReport, asked: Asked) -> tuple[str
 
 def _drill(step: str, name: str, asked: Asked) -> tuple[str, str]:
     command = replace(asked, options=asked.drill_options or asked.options).command("drill", name)
-    return step if command else f"{step} with `stowplan drill {name}`", command
+    if not command:
+        step += f" with `stowplan drill {name}`"
+    return f"{step}. If that finds no harm, apply it", command
+
+
+def _only_lowers_requests(diff: Sequence[ObjectChange]) -> bool:
+    """Return whether a change lowers requests, and does nothing else than lower their limits."""
+    fields = [field for change in diff for field in change.fields if field.bearing == "capacity"]
+    if not any(".resources.requests." in field.path for field in fields):
+        return False
+    for field in fields:
+        if ".resources." not in field.path or not field.path.endswith((".cpu", ".memory")):
+            return False
+        if parse_quantity(field.new or 0) > parse_quantity(field.old or 0):
+            return False
+    return all(change.action == "changed" for change in diff)
 
 
 def _to_apply(subject: Subject, asked: Asked, *, is_alone: bool) -> tuple[str, str]:
@@ -117,24 +137,30 @@ def _to_apply(subject: Subject, asked: Asked, *, is_alone: bool) -> tuple[str, s
         return _drill(test.step, test.drill, asked) if test.drill else (test.step, "")
     if is_alone and moves_to_spot(subject):
         return _drill("rehearse an interruption of the spot nodes", "spot", asked)
+    diff = report.review.diff_of(name) if report.review else ()
+    patches = asked.patches.get(name)
+    if not is_alone and stated_change(subject) < 0 and any(change.kind in SCALER_GROUPS for change in diff):
+        # The cheapest setting of an autoscaler leaves the least room for a peak that the history lacks.
+        best = GivenChange(["--patch", patches.folder]) if patches and not asked.files else None
+        return _drill("try that alternative under more load", "traffic", replace(asked, change=best))
     cost = subject.difference(parts.MONTHLY)
     releases = deciding_releases(subject.candidate, cost)
     is_undo = report.review is not None and report.review.undo is not None
+    if stated_change(subject) > 0 and _only_lowers_requests(diff) and not is_undo and not subject.fixed():
+        return "keep the requests as they are. This saves nothing", ""
     if releases and cost and cost.outcome == "no difference" and not is_undo:
         if releases.obstacle == "quick":
             return "plan again without --quick, to learn what the profile saves", ""
-        if releases.obstacle == "too-many-pods":
+        if releases.obstacle == "too-many-pods" and len(report.seeds) < 4:
             return "plan again with --seeds 4, to learn what the profile saves", asked.command("plan", "--seeds", "4")
         if not releases.obstacle:
             return "keep the cluster as it is, unless you want the change for another reason than its cost", ""
     start = "if you accept all effects above, apply" if outcome_of(subject) is Outcome.CAUTION else "apply"
-    patches = asked.patches.get(name)
     notes = (note for note in report.notes if name in note.candidates or not note.candidates)
     if patches is not None and any(note.code == "owner" for note in notes):
         return f"{start} the values in {patches.folder} through the owner that is named above", ""
     if patches is None:
         what = some_of(asked.files, 2) if asked.files else "it" if is_alone else "the best one"
-        diff = report.review.diff_of(name) if report.review else ()
         if any(change.action == "deleted" for change in diff):
             what += ". If you mean its deletions, make them too, since `kubectl apply` alone deletes nothing"
         return f"{start} {what}. Its undo is in {asked.undo}" if asked.undo else f"{start} {what}", ""

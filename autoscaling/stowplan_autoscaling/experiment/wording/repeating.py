@@ -10,7 +10,7 @@ from typing import Final, NamedTuple
 from stowplan_autoscaling.inputs.keys import Key
 from stowplan_autoscaling.results.report import Finding, FixEdit
 
-from .finding_cards import edit_command
+from .finding_cards import Patches, edit_command
 
 _POOLS: Final = ("nodepool", "nodegroup")
 
@@ -54,11 +54,14 @@ class Asked:
         return shlex.join(["stowplan", *words, *self.options, *self.change.file_options, *sets])
 
 
-def command_with_change(found: Finding, options: Sequence[str], change: GivenChange | None) -> str:
+def command_with_change(
+    found: Finding, options: Sequence[str], change: GivenChange | None, patches: Patches | None = None
+) -> str:
     """Return the command, or "" if the change cannot be repeated. An edit takes the place of a --set of its key."""
     if change is None:
         return ""
-    return edit_command(found, [*options, *change.file_options, *set_options_beside(found.edits, change.sets)])
+    sets = set_options_beside(found.addition.edits if found.addition else found.edits, change.sets)
+    return edit_command(found, [*options, *change.file_options, *sets], patches)
 
 
 def set_options_beside(edits: Sequence[FixEdit], sets: Sequence[str]) -> list[str]:

@@ -140,7 +140,7 @@ def _of_alternatives(report: ComparisonReport, subjects: Sequence[Subject]) -> V
     for best in subjects:
         if (name := best.candidate.name) == report.verdict.recommended and report.is_complete:
             outcome = outcome_of(best)
-            sentences = f"{outcome.word} at {name}, the best alternative.", _effect(best), bill_sentences(best)
+            sentences = f"{outcome.word} at {_as_best(best, subjects)}.", _effect(best), bill_sentences(best)
             return Verdict([*sentences, parts.poor_replay(report.backtest)], outcome.badge, chosen=name)
     if any(is_open(report, subject.candidate.name) for subject in subjects):
         return outcomes_verdict(report)
@@ -150,6 +150,27 @@ def _of_alternatives(report: ComparisonReport, subjects: Sequence[Subject]) -> V
     outcomes = outcomes_verdict(report)
     first, doubt = outcomes.sentences
     return Verdict([first, "None is clearly better than the cluster as it is.", doubt], outcomes.badge)
+
+
+def _as_best(best: Subject, subjects: Sequence[Subject]) -> str:
+    """Name the recommended alternative, as in "a target of 70%, which is cheapest"."""
+    name, setting = best.candidate.name, best.candidate.description
+    if setting == f"target={name}" and name.isdigit():
+        diff = best.report.review.diff_of(name) if best.report.review else ()
+        is_share = any(field.path.endswith("averageUtilization") for change in diff for field in change.fields)
+        name = f"a target of {name}%" if is_share else f"a target of {name}"
+    elif setting.endswith(f"={name}") and " " not in setting:
+        name = setting
+    cost = stated_change(best)
+    if cost < 0 and all(cost <= stated_change(subject) for subject in subjects):
+        return f"{name}, which is cheapest"
+    return f"{name}, the best alternative"
+
+
+def stated_change(subject: Subject) -> float:
+    """Return the change of the monthly cost that the headline states, or 0 if it states none."""
+    outcome = subject.candidate.outcome
+    return outcome.cost.monthly if outcome and outcome.cost else 0.0
 
 
 def _stored(report: ComparisonReport) -> Sequence[str]:

@@ -218,7 +218,7 @@ def action_of(found: Finding) -> FindingAction | None:
     if found.edits:
         return FindingAction(label="Fix" if found.trial == "fixed" else "Try", text=as_sentence(found.fix))
     if "adds_object" in found.evidence:
-        return FindingAction(label="Next", text=as_sentence(f"simulate this from a file: {found.fix}"))
+        return FindingAction(label="Next", text=as_sentence(f"simulate this edit: {found.fix}"))
     if _is_untried_edit(found):
         return None
     return FindingAction(label="Next", text=as_sentence(found.fix), command=_next_command(found))
@@ -252,6 +252,8 @@ def _next_command(found: Finding) -> str:
 
 def as_predicted(found: _Found) -> _Found:
     """Return a finding of a change's runs with the title that says what would happen, if its code has one."""
+    from .codes import CONSTRAINTS
+
     code = all_codes().get(found.code)
     if code is None or not code.predicted_title or not found.title:
         return found
@@ -259,7 +261,10 @@ def as_predicted(found: _Found) -> _Found:
     if cause is not None and cause.title:
         return found
     fields = _fields(found, [found]) | {"objects": named(found.objects)}
-    return replace(found, title=capitalized(fill(code.predicted_title, fields)))
+    template = code.predicted_title
+    if found.cause == "unschedulable" and found.evidence.get("reason") in CONSTRAINTS:
+        template = "pods of {object} would stay Pending"
+    return replace(found, title=capitalized(fill(template, fields)))
 
 
 def brief_of(found: Finding) -> str:

@@ -329,6 +329,6 @@ def _figures(cells: Sequence[Cell], *, with_change: bool) -> list[str]:
     tails = []
     for cell in cells:
         tail = f" {cell.change}" if with_change and cell.change else ""
-        tails.append(" worse" if cell.tone == "bad" and not tail else tail)
+        tails.append(" (worse)" if cell.tone == "bad" and not tail else tail)
     width = max(map(len, tails))
     return [_plain(cell.text + tail.rjust(width)) for cell, tail in zip(cells, tails, strict=True)]
