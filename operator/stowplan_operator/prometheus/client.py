@@ -56,8 +56,8 @@ Answer = list[dict[str, Any]]
 class _TransientError(PrometheusError):
     """This error is worth a retry. `wait` is the seconds that Retry-After asks for, or 0."""
 
-    def __init__(self, message: str, wait: float = 0.0, *, advice: str = "") -> None:
-        super().__init__(message, advice=advice)
+    def __init__(self, message: str, wait: float = 0.0, *, advice: str = "", chart_advice: str = "") -> None:
+        super().__init__(message, advice=advice, chart_advice=chart_advice)
         self.wait = wait
 
 
