@@ -63,6 +63,8 @@ def small_findings(report: DrillReport) -> list[str]:
         texts = [_small_text(found) for found in drill.findings if has_trait(found, Trait.HARMLESS)]
         if drill.headroom is not None and drill.status != "not evaluated":
             texts.append(_headroom(drill))
+        elif drill.headroom is not None and any(note.code == "assumed-load" for note in report.note_details):
+            texts.append(f"if the assumed load is right, {_headroom(drill)}")
         if drill.killed_pods and not any(found.code == "drill-jobs-killed" for found in drill.findings):
             texts.append(f"It kills {counted(drill.killed_pods, 'running job')}")
         if drill.hourly_cost_before and drill.hourly_cost_after and drill.status != "failed":
