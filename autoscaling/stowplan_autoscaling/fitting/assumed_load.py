@@ -6,7 +6,7 @@ from typing import TYPE_CHECKING, Any
 
 from stowplan_autoscaling.loading.owners import at, entries, template_of
 from stowplan_autoscaling.loading.preparing.observed import Observed, _request
-from stowplan_autoscaling.loading.workloads.cpu_targets import CpuTarget, cpu_targets
+from stowplan_autoscaling.loading.queries.cpu_targets import CpuTarget, cpu_targets
 from stowplan_scheduler.quantity import NANOS, parse_quantity
 
 if TYPE_CHECKING:

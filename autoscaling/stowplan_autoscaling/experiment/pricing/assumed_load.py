@@ -10,7 +10,7 @@ from typing import TYPE_CHECKING
 
 from msgspec.structs import replace
 
-from stowplan_autoscaling.loading.workloads.cpu_targets import cpu_targets
+from stowplan_autoscaling.loading.queries.cpu_targets import cpu_targets
 from stowplan_autoscaling.results.allocation import BYTES_PER_CORE
 from stowplan_autoscaling.results.levels import rounded
 

@@ -12,8 +12,7 @@ from stowplan_autoscaling.keda.hpa import hpa_of
 from stowplan_autoscaling.loading.dumps.rebuilding import replicas_of
 from stowplan_autoscaling.loading.manifests import Manifest
 from stowplan_autoscaling.loading.owners import target_of
-
-from .autoscalers import autoscaler_of, scaled_object_of
+from stowplan_autoscaling.loading.workloads.autoscalers import autoscaler_of, scaled_object_of
 
 
 class CpuTarget(NamedTuple):
