@@ -137,8 +137,8 @@ EXCLUDED_BY_EXAMPLE = {*INPUT_NAMES, "migrate"} - {"prices", "catalog", "schedul
 @history_option("How much history is replayed, from 5m to 31d. Default: 24h, or the window of a recording.")
 @click.option(
     "--quick", is_flag=True,
-    help="The fast answer with a change: run only the workloads that the change can reach, which takes seconds. The "
-    "whole cluster still runs if it matters, and the answer says why.",
+    help="End at the first answer that decides, such as that of a run of only the changed workloads. The whole "
+    "cluster still runs if it matters, and the answer says why.",
 )  # fmt: skip
 @click.option(
     "--no-replay", is_flag=True,

@@ -121,7 +121,7 @@ def test_a_change_is_refused_before_anything_is_written():
 def test_the_example_is_described_without_its_change_and_says_what_a_replay_adds():
     result = invoke("plan", "--example", "--no-replay", "--details")
     assert "This cluster costs" in result.stdout
-    assert "were not checked, because of --no-replay" in on_one_line(result.stdout)
+    assert "were not checked, because they need a replay" in on_one_line(result.stdout)
     assert "now has 14 nodes, at 2,044 USD a month, above its average\nPool " in result.stdout
     assert "proposed change" not in result.stderr
     assert "Who costs what" in Path("stowplan-plan/report.html").read_text()

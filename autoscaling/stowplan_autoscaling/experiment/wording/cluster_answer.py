@@ -225,7 +225,7 @@ def _checked(report: ComparisonReport) -> tuple[list[str], list[str]]:
     if report.backtest is not None and report.backtest.missed_waits:
         shown.append(parts.backtest_sentence(report.backtest))
     if not report.scope.is_replayed:
-        shown.append("Outages and node churn over time were not checked, because of --no-replay.")
+        shown.append("Outages and node churn over time were not checked, because they need a replay.")
     return shown, further
 
 
