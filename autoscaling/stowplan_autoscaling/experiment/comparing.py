@@ -141,7 +141,7 @@ def _compare(
             listener.progress(cell, 1.0)
     stopped: dict[Cell, str] = {}
     failures: list[str] = []
-    teller = _EarlyLines(plan, root, early, has_figures=not (profiles.changes or restarts.restarts))
+    teller = _EarlyLines(plan, root, early, has_figures=not profiles.changes)
     teller.reused(found)
     restarts.reset()
     try:
@@ -179,7 +179,7 @@ class _EarlyLines:
     """This class reports the backtest and the first figures once each, as soon as they exist, unless all is done."""
 
     def __init__(self, plan: Plan, root: str, tell: Callable[[str], None] | None, *, has_figures: bool) -> None:
-        """`has_figures` is false if the replay alone would mislead, as it does about a profile or a restart."""
+        """`has_figures` is false if the replay alone would mislead, as it does about a profile."""
         self._plan, self._root, self._tell = plan, root, tell
         self._has_backtest, self._owes_figures = False, has_figures
 

@@ -2,9 +2,10 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterator, Mapping
+from collections.abc import Iterable, Iterator, Mapping
 from typing import TYPE_CHECKING, Final
 
+from stowplan_autoscaling.diff.restarts import restarts_between
 from stowplan_autoscaling.experiment.amounts import counted, percent
 from stowplan_autoscaling.experiment.executors.cell import Cell
 
@@ -25,7 +26,11 @@ def first_figures(plan: Plan, found: Mapping[Cell, Measures]) -> list[str]:
     if may_be_withheld or len(values) < len(first):
         return []
     baseline = values.pop(plan.baseline)
-    changes = {name: ", ".join(_changes(baseline, own)) for name, own in values.items()}
+    changes = {}
+    for name, own in values.items():
+        # Until its control has run, the nodes of a change may be those of its restarts.
+        metrics = ["replicaHours"] if restarts_between(plan.first, plan.loaded[name]) else list(_TITLES)
+        changes[name] = ", ".join(_changes(baseline, own, metrics))
     return [
         f"so far, 1 of {counted(len(plan.seeds), 'seed')}: {name} against {plan.baseline}: {text}. "
         "Harm and coverage are not judged yet."
@@ -34,7 +39,7 @@ def first_figures(plan: Plan, found: Mapping[Cell, Measures]) -> list[str]:
     ]
 
 
-def _changes(before: Mapping[str, float], after: Mapping[str, float]) -> Iterator[str]:
-    for metric, title in _TITLES.items():
+def _changes(before: Mapping[str, float], after: Mapping[str, float], metrics: Iterable[str]) -> Iterator[str]:
+    for metric in metrics:
         if before.get(metric) and metric in after:
-            yield f"{title} {percent(after[metric] / before[metric] - 1)}"
+            yield f"{_TITLES[metric]} {percent(after[metric] / before[metric] - 1)}"
