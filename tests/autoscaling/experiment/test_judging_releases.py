@@ -46,6 +46,23 @@ def test_a_stalled_rollout_is_harm_only_if_the_profile_always_causes_it(old, new
     assert [ruling.workload for ruling in found.side_effects()] == ([WEB] if is_occasional else [])
 
 
+@pytest.mark.parametrize(
+    ("jobs", "replayed", "overrules"),
+    [
+        ({}, 1500, True),
+        ({"moves_jobs": True}, 1500, False),
+        ({"moves_jobs": True}, 1950, True),
+        ({"moves_jobs": True, "is_mostly_jobs": True}, 2000, False),
+    ],
+    ids=["no Jobs", "Jobs save more", "Jobs save less", "mostly Jobs"],
+)
+def test_releases_that_save_a_node_do_not_overrule_the_replay_of_jobs(jobs, replayed, overrules):
+    found = Rehearsal(change=CHANGE, before=[run(10, 10)] * 4, after=[run(9, 9)] * 4, **jobs)
+    changed, untouched = ([SimpleNamespace(values={"costPerMonth": cost})] for cost in (replayed, 2000))
+    effect = found.beside_replay(changed, untouched, untouched)
+    assert found.overrules(effect, replay_saves=replayed < 2000) == overrules
+
+
 @pytest.mark.parametrize(("today", "harmed"), [(0, [WEB]), (2, [])])
 def test_pods_without_a_node_are_harm_unless_they_lack_one_anyway(today, harmed):
     found = rehearsal([run(10, 10, pending={WEB: today})] * 4, [run(8, 8, pending={WEB: 2})] * 4)

@@ -60,7 +60,7 @@ class ProfileCredit:
     def side_effects(self) -> Iterator[Ruling]:
         """Yield the lasting side effects of all profiles."""
         for name, rehearsal in self._rehearsals.items():
-            yield from rehearsal.side_effects(self.effects[name])
+            yield from rehearsal.side_effects(yields_to_replay=self.effects[name].yields_to_replay)
 
     def with_share(self, difference: Difference) -> Difference:
         """Return a difference that the releases set with their share and their seeds, and any other as it is."""

@@ -124,9 +124,9 @@ class Rehearsal:
                         candidate, "rollout", name, cause, f"{name} lacks {counted(lost, 'pod')} {ONCE_REPLACED}"
                     )
 
-    def side_effects(self, effect: AfterReleases) -> Iterator[Ruling]:
+    def side_effects(self, *, yields_to_replay: bool = False) -> Iterator[Ruling]:
         """Yield a price for occasional stalls, for lost redundancy, and for a cost that no other ruling states."""
-        candidate = self.change.after.candidate
+        effect, candidate = self.effect, self.change.after.candidate
         stalls = [run.stalled for run in self.after if run.stalled]
         if 0 < len(stalls) < len(self.after) and not any(run.stalled for run in self.before):
             title = f"a rollout of {stalls[0]} may not finish"
@@ -155,7 +155,7 @@ class Rehearsal:
                     workload=names[0],
                     check=RELEASES,
                 )
-        if effect.rise > 0 and not effect.sets_cost:
+        if effect.rise > 0 and (yields_to_replay or not effect.is_whole_change):
             amount = money(effect.rise, self.change.after.prices.currency)
             text = f"costs about {amount} a month ({share_of(effect.share or 0.0)}) more {ONCE_REPLACED}"
             yield Ruling(candidate=candidate, kind="price", text=text, check=RELEASES)
