@@ -98,6 +98,9 @@ class RequestPrice:
         nodes = self._before.mean_nodes
         if nodes < _MANY_NODES:
             return False
+        # An idle resource has no price, but a whole node's worth more of it can still spoil the packing.
+        if any((self._growth_in(pool) > pool.before.offered[COMPUTE]).any() for pool in self.pools):
+            return False
         half_a_node = HOURS_PER_MONTH * self._before.hourly / nodes / 2
         return sum(abs(float(self._monthly(pool).mean())) for pool in self.pools) < half_a_node
 
@@ -105,9 +108,7 @@ class RequestPrice:
         """Yield a clause for each reason why the requests cannot set the price."""
         for pool in self.pools:
             yield from filter(None, (why_not_fluid(side, pool.shares) for side in (pool.before, pool.after)))
-            growth = np.zeros(2)
-            for name, share in pool.shares.items():
-                growth += share * self.growth[name].mean(axis=0)[COMPUTE]
+            growth = self._growth_in(pool)
             requested = np.zeros(2)
             for pods in pool.before.workloads.values():
                 requested += pods.size * pods.number.mean()
@@ -187,6 +188,13 @@ class RequestPrice:
         together = float(growth @ RATES / (requested @ RATES))
         by_holders = (growth / requested)[is_holding] * np.sign(together)
         return bool(abs(together) > (1 + _OF_IDLE_RESOURCE) * by_holders.max())
+
+    def _growth_in(self, pool: PoolChange) -> Floats:
+        """Return the cores and bytes that the change adds to the requests of a pool."""
+        growth = np.zeros(2)
+        for name, share in pool.shares.items():
+            growth += share * self.growth[name].mean(axis=0)[COMPUTE]
+        return growth
 
     def _autoscaled(self, hold: PoolHold) -> list[Pool]:
         loaded = self._before.placement.loaded
