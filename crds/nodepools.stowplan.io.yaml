@@ -174,7 +174,9 @@ spec:
                     default: 15m
                 default: {}
               machines:
-                description: Instance types for the pool's nodes. The Cluster Autoscaler takes one per pool.
+                description: Instance types for the pool's nodes. The Cluster Autoscaler takes one per pool. In mode Recommend,
+                  a type without cpu or memory gets its capacity from existing nodes. The other modes require both. The operator
+                  reads no catalog or price book for a pool, so a type without a price gets an estimate.
                 type: array
                 items:
                   description: A kind of machine.
@@ -316,7 +318,7 @@ spec:
                 minimum: 0
                 format: int32
               initial:
-                description: 'Nodes at the start. Absent: min.'
+                description: 'Nodes at the start. Absent: min. It only affects simulations.'
                 type: integer
                 maximum: 100000
                 minimum: 0
@@ -389,7 +391,7 @@ spec:
                 maxItems: 32
                 x-kubernetes-list-type: atomic
               weight:
-                description: Karpenter tries pools of higher weight first.
+                description: Karpenter tries pools of higher weight first. It only affects simulations.
                 type: integer
                 maximum: 100
                 minimum: 0
@@ -490,7 +492,7 @@ spec:
                 default: 0
                 format: int32
               provider:
-                description: 'The cloud provider: how long instances take to launch and terminate.'
+                description: How long instances take to launch and terminate. These times only affect simulations.
                 type: object
                 properties:
                   request:

@@ -1166,7 +1166,8 @@ spec:
                 properties:
                   type:
                     description: LeastAllocated prefers empty nodes, which spreads pods. MostAllocated prefers full nodes,
-                      which bin-packs them. RequestedToCapacityRatio uses the given scoring function.
+                      but packs replicas only if spec.plugins gives NodeResourcesFit a higher weight, such as 10. RequestedToCapacityRatio
+                      uses the given scoring function.
                     type: string
                     enum:
                     - LeastAllocated

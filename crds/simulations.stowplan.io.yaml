@@ -4759,6 +4759,16 @@ spec:
                       type: string
                     maxItems: 256
                     x-kubernetes-list-type: atomic
+                  manifestsAlone:
+                    description: 'The objects are written workloads and pools, without a cluster. Default: false.'
+                    type: boolean
+                  assumedLoad:
+                    description: The workloads whose entry in spec.demand is assumed. It does not count as recorded usage.
+                    type: array
+                    items:
+                      type: string
+                    maxItems: 20000
+                    x-kubernetes-list-type: atomic
                   gaps:
                     description: What the simulation leaves out.
                     type: array
@@ -5005,8 +5015,8 @@ spec:
                     maxLength: 64
                     pattern: ^(0|(([0-9]+(\.[0-9]*)?|\.[0-9]+)(h|ms|us|µs|μs|ns|m|s))+)$
                   memory:
-                    description: 'Memory limit, at least 256Mi. Absent: 1Gi, or 4Gi for tune in a Job, up to the operator''s
-                      maximum.'
+                    description: 'Memory limit, at least 256Mi. Absent: the operator''s maximum; in a Job at most 1Gi, or
+                      4Gi for tune.'
                     anyOf:
                     - type: integer
                     - type: string
@@ -5592,8 +5602,7 @@ spec:
                           maxItems: 10
                           x-kubernetes-list-type: atomic
                         savingPerMonth:
-                          description: 'As the headline states it: negative if it costs more, and 0 if unclear. Absent: not
-                            known.'
+                          description: 'Negative if it costs more, and 0 without a clear difference. Absent: not known.'
                           type: string
                           maxLength: 32
                         savingDoubt:

@@ -158,9 +158,9 @@ class StatedCost(ReportPart, frozen=True, kw_only=True):
     """The change of the monthly cost as the headline states it. It is 0 unless the runs show a clear difference."""
 
     monthly: float
-    """Negative for a saving. It lacks the digits in which the seeds differ, and `is_rounded` then says so."""
+    """Negative for a saving. It lacks the digits in which the seeds differ, which `unrounded` has."""
     share: float | None
-    is_rounded: bool = False
+    unrounded: float = 0.0
     doubt: CostDoubt = ""
 
 
@@ -213,6 +213,8 @@ class FailedGate(ReportPart, frozen=True, kw_only=True):
     """The conditions of --fail-on that an answer meets, and what --max-cost-increase holds against it."""
 
     conditions: tuple[str, ...] = ()
+    candidates: tuple[str, ...] = ()
+    """The candidates that fail."""
     cost_limit: str = ""
     cost_objections: tuple[CostObjection, ...] = ()
 
@@ -268,6 +270,10 @@ class CandidateReport(ReportPart, frozen=True, kw_only=True):
     """Set if a replay cannot judge its profile. `metrics` stay the replay's, while its differences in cost use this."""
     evictions: dict[str, float] = {}
     """The evicted pods of each workload, as the mean over the seeds."""
+    rolled_out: tuple[str, ...] = ()
+    """The running workloads whose pods are replaced when the change is applied."""
+    drill_statuses: tuple[str, ...] = ()
+    """What a gate holds against the drills that the question asked for beside the change."""
     outcome: CandidateOutcome | None = None
     """The baseline has none."""
     control: Control | None = None

@@ -23,7 +23,7 @@ from stowplan_autoscaling.experiment.storage.directory import claimed
 from stowplan_autoscaling.experiment.storage.writing import write_comparison
 from stowplan_autoscaling.inputs.errors import InputError
 
-from .gate import cost_objections, failed_gate, statuses_of, tripped
+from .gate import cost_objections, failed_gate, statuses_of, tripped, with_drills
 from .proposal.change import Proposal, ProposedChange
 from .question import Answer, Listener, Question, TuningAnswer, TuningOptions
 from .without_runs import remove_earlier_question, write_answer
@@ -462,7 +462,7 @@ class _Driver:
         return answer
 
     def _with_gates(self, report: ComparisonReport, drills: DrillReport | None = None) -> Answer:
-        report = concluded(report)
+        report = concluded(with_drills(report, drills))
         statuses, limit = statuses_of(report), self._question.cost_limit
         if drills is not None:
             statuses += drills.statuses()

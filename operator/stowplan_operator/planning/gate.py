@@ -6,7 +6,9 @@ A condition is a status with hyphens for its spaces, such as `not-evaluated`.
 from __future__ import annotations
 
 from collections.abc import Collection, Iterable, Iterator, Sequence
-from typing import Final, get_args
+from typing import TYPE_CHECKING, Final, get_args
+
+from msgspec.structs import replace
 
 from stowplan_autoscaling.experiment.amounts import money, share_of
 from stowplan_autoscaling.experiment.comparison import (
@@ -21,6 +23,9 @@ from stowplan_autoscaling.experiment.judging.outcomes import COSTS
 from stowplan_autoscaling.experiment.judging.subject import Subject
 from stowplan_autoscaling.results.releases import ONCE_REPLACED
 from stowplan_autoscaling.spec.gate_conditions import CostLimit
+
+if TYPE_CHECKING:
+    from stowplan_autoscaling.drills import DrillReport
 
 HARM: Final = "harm"
 NO_BACKTEST: Final = "no-backtest"
@@ -75,12 +80,31 @@ def statuses_of(report: ComparisonReport, candidate: str | None = None) -> list[
     return statuses
 
 
+def with_drills(report: ComparisonReport, drills: DrillReport | None) -> ComparisonReport:
+    """Return a comparison whose candidates have the statuses of their drills, if those ran on both sides."""
+    if drills is None or not drills.baseline:
+        return report
+    candidates = tuple(
+        side if side.is_baseline else replace(side, drill_statuses=tuple(sorted(set(drills.statuses(side.name)))))
+        for side in report.candidates
+    )
+    return replace(report, candidates=candidates)
+
+
 def failed_gate(report: ComparisonReport, met: Sequence[str], limit: CostLimit | None) -> FailedGate | None:
     """Return why a comparison fails its gates, or None if it passes. `met` are the conditions that it meets."""
     objections = () if limit is None else tuple(_objections(report, limit))
     if not met and not objections:
         return None
-    return FailedGate(conditions=tuple(met), cost_limit=_as_given(limit) if limit else "", cost_objections=objections)
+    too_costly = {objection.candidate for objection in objections}
+    names = [side.name for side in report.candidates if not side.is_baseline]
+    failing = tuple(name for name in names if name in too_costly or tripped(statuses_of(report, name), met))
+    return FailedGate(
+        conditions=tuple(met),
+        candidates=failing,
+        cost_limit=_as_given(limit) if limit else "",
+        cost_objections=objections,
+    )
 
 
 def cost_objections(report: ComparisonReport, limit: float, *, is_percent: bool) -> list[str]:

@@ -10,6 +10,7 @@ from msgspec.structs import replace
 from stowplan_autoscaling.edits.folders import UNDO_FOLDER
 from stowplan_autoscaling.edits.undo import RECORD_FILE, Prediction, read_record
 from stowplan_autoscaling.experiment.comparison import ComparisonReport
+from stowplan_autoscaling.experiment.judging.candidate_outcome import candidate_outcome
 from stowplan_autoscaling.experiment.judging.stated_cost import deciding_releases
 from stowplan_autoscaling.experiment.judging.subject import Subject
 from stowplan_autoscaling.experiment.wording.parts import MONTHLY
@@ -17,19 +18,19 @@ from stowplan_autoscaling.results.folder import replace_file
 
 
 def prediction_of(report: ComparisonReport, candidate: str) -> Prediction | None:
-    """Return what a candidate saves a month, or None if the comparison does not tell."""
-    if not report.is_complete or (report.coverage and report.coverage.gaps_of(candidate)):
+    """Return what a candidate is said to save a month, or None if the comparison does not tell."""
+    side = next((side for side in report.candidates if side.name == candidate), None)
+    if side is None:
         return None
-    for difference in report.differences:
-        if (difference.candidate, difference.metric) == (candidate, MONTHLY):
-            side = next(side for side in report.candidates if side.name == candidate)
-            cost = Subject(report, side).reference.metrics[MONTHLY].median
-            if (releases := deciding_releases(side, difference)) is not None:
-                if releases.before is None:
-                    return None
-                cost = releases.before.monthly_cost
-            return Prediction(saving=-difference.median, cost=cost, currency=report.currency)
-    return None
+    subject = Subject(report, side)
+    stated = candidate_outcome(subject).cost
+    if stated is None:
+        return None
+    cost = subject.reference.metrics[MONTHLY].median
+    releases = deciding_releases(side, subject.difference(MONTHLY))
+    if releases is not None and releases.before is not None:
+        cost = releases.before.monthly_cost
+    return Prediction(saving=-stated.unrounded if stated.unrounded else 0.0, cost=cost, currency=report.currency)
 
 
 def record_predictions(report: ComparisonReport, results: str, candidates: Iterable[str]) -> None:

@@ -63,7 +63,7 @@ class CandidateStatus(Part):
     changes: _Lines = parts("What it changes, as old and new values.", max_length=MAX_ITEMS)
     saving_per_month: str | None = option(
         None,
-        "As the headline states it: negative if it costs more, and 0 if unclear. Absent: not known.",
+        "Negative if it costs more, and 0 without a clear difference. Absent: not known.",
         max_length=32,
     )
     saving_doubt: str = option("", "Why the saving may not be real.", max_length=LONGEST_TEXT)

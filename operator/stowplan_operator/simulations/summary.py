@@ -12,7 +12,6 @@ from stowplan_autoscaling.experiment.comparison import (
     ComparisonReport,
     Finding,
     OutcomeWord,
-    StatedCost,
 )
 from stowplan_autoscaling.experiment.judging.candidate_outcome import candidate_outcome
 from stowplan_autoscaling.experiment.judging.side_effects import is_about_cost
@@ -59,7 +58,7 @@ def summary_of(answer: Answer, *, has_change: bool, is_live: bool = False) -> di
     if report.currency:
         summary["currency"] = report.currency
     if others:
-        candidates = {side.name: _candidate(answer, Subject(report, side)) for side in others}
+        candidates = {side.name: _candidate(Subject(report, side)) for side in others}
         summary["outcome"] = max((candidate["outcome"] for candidate in candidates.values()), key=OUTCOMES.index)
         summary["candidates"] = list(candidates.values())[:MAX_CANDIDATES]
         chosen = [side for side in others if len(others) == 1 or side.name == report.verdict.recommended]
@@ -67,7 +66,7 @@ def summary_of(answer: Answer, *, has_change: bool, is_live: bool = False) -> di
             words = (candidates[side.name]["headline"] for side in chosen or others)
             summary["headline"] = max(words, key=list(_HEADLINES.values()).index)
         if chosen and (cost := candidate_outcome(Subject(report, chosen[0])).cost) is not None:
-            summary["saving"] = money(_saving(cost), report.currency)
+            summary["saving"] = money(_saving(cost.monthly), report.currency)
             if cost.monthly and cost.doubt:
                 summary["saving"] += " (uncertain)"
         if report.premises:
@@ -79,10 +78,9 @@ def summary_of(answer: Answer, *, has_change: bool, is_live: bool = False) -> di
     return summary
 
 
-def _candidate(answer: Answer, subject: Subject) -> dict[str, Any]:
+def _candidate(subject: Subject) -> dict[str, Any]:
     report, name = subject.report, subject.candidate.name
-    of_drills = answer.drills.statuses(name) if answer.drills is not None and answer.drills.baseline else []
-    statuses = [*statuses_of(report, name), *of_drills]
+    statuses = statuses_of(report, name)
     if tripped(statuses, [HARM]):
         outcome = _HARM
     else:
@@ -93,18 +91,16 @@ def _candidate(answer: Answer, subject: Subject) -> dict[str, Any]:
     decided = candidate_outcome(subject)
     if not report.has_own_goals:
         candidate["headline"] = _HEADLINES[decided.word]
-        if tripped(of_drills, [HARM]):
-            candidate["headline"] = _HARM
     if decided.cost is not None:
-        candidate["savingPerMonth"] = f"{_saving(decided.cost):.2f}"
+        candidate["savingPerMonth"] = f"{_saving(decided.cost.unrounded):.2f}"
         if decided.cost.monthly and decided.cost.doubt:
             candidate["savingDoubt"] = COST_DOUBTS[decided.cost.doubt]
     return candidate
 
 
-def _saving(cost: StatedCost) -> float:
+def _saving(rise: float) -> float:
     """Return the monthly saving, which is never a negative zero."""
-    return -cost.monthly if cost.monthly else 0.0
+    return -rise if rise else 0.0
 
 
 def _changes(report: ComparisonReport, name: str) -> list[str]:

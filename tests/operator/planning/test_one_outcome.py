@@ -6,6 +6,7 @@ import shutil
 
 import msgspec
 import pytest
+import yaml
 from click.testing import CliRunner
 from msgspec.structs import replace
 
@@ -23,6 +24,9 @@ from stowplan_autoscaling.text.markdown import markdown
 from stowplan_operator.cli import cli
 from stowplan_operator.planning.question import Answer
 from stowplan_operator.simulations.summary import summary_of
+from support import priced_clusters
+from support.commands import invoke
+from support.drill_clusters import Cluster
 from support.simulations import write
 
 WEB = "Deployment shop/web"
@@ -89,8 +93,9 @@ def test_every_front_end_agrees_with_the_stored_outcome(finished, tmp_path):
         assert " ".join(screen.stdout.split()).startswith(headline)
         assert report.verdict.sentences[0] in comment.stdout.replace("\\", "")
         assert status["headline"] == IN_STATUS[outcome.word]
-        assert float(status["candidates"][0]["savingPerMonth"]) == -outcome.cost.monthly
+        assert float(status["candidates"][0]["savingPerMonth"]) == pytest.approx(-outcome.cost.unrounded, abs=0.01)
         passes = outcome.word in {"No harm found", "Caution"}
+        assert (status["outcome"] == "NoHarm") == passes
         if passes:
             assert (f"{money(abs(outcome.cost.monthly), 'USD')} a month" in headline) == bool(outcome.cost.monthly)
 
@@ -143,3 +148,38 @@ def test_evictions_are_a_caution_only_beyond_chance(finished, before, after, is_
     report = with_evictions(finished[-1], before, after, is_of_workload=is_of_workload)
     assert headline_of(report)[0].startswith(start)
     assert (f"The evictions would hit {WEB}." in markdown(answer_of(report))) == start.startswith("Caution")
+
+
+@pytest.mark.slow
+def test_a_brief_outage_in_the_rollout_of_the_change_is_named_and_is_no_caution(tmp_path):
+    cluster = Cluster(1, ["on-demand"]).deployment("web", 1, cpu="500m")
+    cluster.of("Deployment")[0]["spec"]["strategy"] = {"type": "Recreate"}
+    priced_clusters.plan(tmp_path, cluster, "-q", "--set=deploy/web:cpu=600m", "--set=deploy/web:cpuLimit=2")
+    written = tmp_path / "out/simulation.yaml"
+    simulation = yaml.safe_load(written.read_text())
+    simulation["spec"]["settle"] = "0s"
+    written.write_text(yaml.safe_dump(simulation))
+    text = " ".join(invoke("compare", "-f", written, "--results", tmp_path / "again", "--no-report").stdout.split())
+    assert text.startswith("No harm found.")
+    assert f"Only while pods and nodes are replaced - {WEB} would be down for" in text
+
+
+@pytest.mark.slow
+def test_a_gate_that_one_alternative_fails_names_that_alternative(tmp_path):
+    cluster = Cluster(1, ["on-demand"]).deployment("web", 2, cpu="500m")
+    options = "-q", "--seeds=1", "--set=deploy/web:replicas=3,12", "--max-cost-increase=5%"
+    text = priced_clusters.plan(tmp_path, cluster, *options, code=3)
+    assert "Next: leave out the alternatives that fail --max-cost-increase 5% (12)" in text
+
+
+@pytest.mark.parametrize(
+    ("statuses", "word"),
+    [(("failed",), "No harm found"), (("failed", "harm"), "Harm"), (("not evaluated",), "Not evaluated")],
+)
+def test_the_drills_of_a_change_count_in_its_outcome(finished, statuses, word):
+    *_, report = finished
+    current, proposed = report.candidates
+    report = concluded(replace(report, candidates=(current, replace(proposed, drill_statuses=statuses))))
+    status = summary_of(Answer(report=report, results=""), has_change=True)
+    assert report.verdict.summary.startswith(word)
+    assert status["headline"] == status["outcome"] == IN_STATUS[word]

@@ -10,6 +10,7 @@ from typing import Final
 from msgspec.structs import replace
 
 from stowplan_autoscaling.diff.effects import Changes
+from stowplan_autoscaling.diff.restarts import restarts_between
 from stowplan_autoscaling.edits.origins import rollouts_of
 from stowplan_autoscaling.experiment.comparison import (
     SCHEMA,
@@ -475,6 +476,7 @@ def _candidate(
         findings = (*findings, *shrinkage(by_seed))
     if candidate.name == plan.baseline and plan.first.spec.recording is not None and runs:
         findings = findings_of_today(findings, plan, by_seed)
+    restarts = restarts_between(plan.first, plan.loaded[candidate.name])
     return CandidateReport(
         name=candidate.name,
         description=candidate.description,
@@ -497,6 +499,7 @@ def _candidate(
         warnings=plan.loaded[candidate.name].warnings,
         placeholders=tuple(sorted(placeholders)),
         explanations=explanations_of(by_seed),
+        rolled_out=tuple(sorted(restarts.workloads)) if restarts else (),
         evictions=_mean_evictions(list(runs.values())),
         transition=median_transition(list(runs.values())),
         unused_commitment=quantile([run.unused_commitment for run in runs.values()] or [0.0], 0.5),

@@ -60,7 +60,9 @@ def _general(plan: Plan, bands: Bands, *, is_estimate: bool) -> Iterator[Note]:
     placeholders = {name for each in plan.loaded.values() for name in placeholders_of(each)}
     if shrunk := _shrunk_without_load(plan, bands, placeholders):
         no_load = f"no load is modelled for {some_of(shrunk)}, so fewer replicas show no harm"
-        yield note("no-load", no_load, remedy=field_advice("add it to spec.demand"))
+        yield note(
+            "no-load", no_load, remedy=field_advice("add it to spec.demand"), is_decisive=spec.has_manifests_alone
+        )
     if spec.recording is not None:
         yield from _spot_rate(plan, bands)
         yield from _boot_time(plan, bands)

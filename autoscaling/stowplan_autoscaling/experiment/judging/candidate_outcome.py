@@ -68,6 +68,10 @@ def _objection(subject: Subject, rank: Rank) -> OutcomeWord | None:
     is_bad = status in {"pods missing", "misses a limit"} or (status in {"worse", "trade-off"} and not report.rulings)
     if (is_bad and report.is_complete) or report.rulings_of(rank.candidate, "harm"):
         return "Harm"
+    if "harm" in subject.candidate.drill_statuses:
+        return "Harm"
+    if "not evaluated" in subject.candidate.drill_statuses:
+        return "Not evaluated"
     is_undecided = any(ruling.blocks for ruling in report.rulings_of(rank.candidate))
     if subject.has_gaps or is_undecided or status in _UNJUDGED or not report.is_complete:
         return "Not evaluated"
@@ -94,6 +98,7 @@ def _gated_statuses(subject: Subject, rank: Rank) -> Iterator[str]:
     """
     yield rank.status
     yield rank.face_value or rank.status
+    yield from subject.candidate.drill_statuses
     if any(ruling.blocks for ruling in subject.report.rulings_of(rank.candidate)):
         yield "harm"
     if subject.has_gaps:

@@ -107,12 +107,22 @@ def _lasts(subject: Subject, ruling: Ruling) -> bool:
         # A rollout that waits for room keeps its pods, but one that stops them all does so at every release.
         own = (slow for slow in review.slowed if (slow.candidate, slow.check) == (ruling.candidate, ruling.check))
         return any(slow.is_downtime for slow in own if slow.workload == ruling.workload)
+    if _is_of_own_rollout(subject, ruling):
+        return False
     later, transition = _later_evictions(subject), subject.candidate.transition
     if later is None or transition is None or family_of(ruling.metric) not in _OF_EVICTIONS:
         return True
     if not ruling.workload:
         return bool(later) or not transition.evictions
     return ruling.workload in later or ruling.workload not in transition.evictions
+
+
+def _is_of_own_rollout(subject: Subject, ruling: Ruling) -> bool:
+    """Return whether a brief outage has no other cause than the one rollout that applies the change."""
+    candidate = subject.candidate
+    if family_of(ruling.metric) not in {"downtime", "unserved"} or ruling.before:
+        return False
+    return ruling.workload in candidate.rolled_out and ruling.workload not in candidate.evictions
 
 
 def _later_evictions(subject: Subject) -> dict[str, int] | None:

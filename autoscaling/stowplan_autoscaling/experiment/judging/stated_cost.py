@@ -44,7 +44,7 @@ def stated_cost(subject: Subject) -> StatedCost | None:
         # Its seeds differ by whole nodes, and one digit of their mean would contradict the table.
         monthly = float(f"{cost.median:.2g}")
     share = None if cost.share is None else rounded(cost.share * monthly / cost.median)
-    return StatedCost(monthly=monthly, share=share, is_rounded=monthly != cost.median, doubt=doubt)
+    return StatedCost(monthly=monthly, share=share, unrounded=cost.median, doubt=doubt)
 
 
 def gated_rises(subject: Subject) -> Iterator[GatedRise]:

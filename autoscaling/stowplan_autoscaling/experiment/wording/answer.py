@@ -93,7 +93,7 @@ def answer_of(
     if report.review is None and report.failed_gate is not None:
         blocks += [
             failed_gate_listing(report),
-            Paragraph(sentence(f"Next: {gate_step(report.failed_gate)}"), is_apart=True),
+            Paragraph(sentence(f"Next: {gate_step(report, report.failed_gate)}"), is_apart=True),
         ]
     elif report.review is None and asked is not None:
         blocks.append(_step_for_recommended(report))

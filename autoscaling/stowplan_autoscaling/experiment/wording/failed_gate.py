@@ -19,11 +19,17 @@ def failed_gate_listing(report: ComparisonReport) -> Listing:
     return Listing(f"Fails {Term.MAX_COST_INCREASE}", lines)
 
 
-def gate_step(gate: FailedGate) -> str:
-    """Return the step for a change that fails a gate although it does no harm."""
-    if not gate.cost_objections:
-        conditions = some_of(gate.conditions)
-        return f"keep the cluster as it is, or take {conditions} out of {Term.FAIL_ON}, since that fails this change"
+def gate_step(report: ComparisonReport, gate: FailedGate) -> str:
+    """Return the step after a failed gate, for an answer whose headline gives no reason for that."""
+    if "no-backtest" in gate.conditions:
+        return f"plan again with a history from Prometheus, since {Term.FAIL_ON} asks for a backtest"
+    limit = f"{Term.FAIL_ON} {','.join(gate.conditions)}"
+    if not gate.conditions:
+        limit = f"{Term.MAX_COST_INCREASE} {gate.cost_limit}"
+    if 0 < len(gate.candidates) < len(report.candidates) - 1:
+        return f"leave out the alternatives that fail {limit} ({some_of(gate.candidates)}), and ask again"
+    if gate.conditions:
+        return f"keep the cluster as it is, since this answer fails {limit}"
     step = f"make the change cheaper, or raise {Term.MAX_COST_INCREASE} from {gate.cost_limit}"
     if len(gate.cost_objections) == 1 and (excess := gate.cost_objections[0].excess):
         return f"{step}. The change exceeds that limit by {excess}"

@@ -156,7 +156,9 @@ def _by_cause(checks: Sequence[StaticFinding]) -> list[list[StaticFinding]]:
     """Group the checks that fail for the same fault of the same object, such as one quota that is too low."""
     groups: dict[object, list[StaticFinding]] = defaultdict(list)
     for check in checks:
-        faulty = check.edits or check.evidence.get("by")
+        # Without edits, a fix such as one for Pod Security follows from what was said about each workload.
+        said = check.evidence.get("said") if check.fix else None
+        faulty = check.edits or (check.evidence.get("by"), said)
         groups[check.check, check.cause or check.workload, faulty].append(check)
     return list(groups.values())
 

@@ -65,7 +65,7 @@ def _step(report: ComparisonReport, verdict: Verdict, asked: Asked, correction: 
     if awaits_cost(report):
         return "let the whole replay finish, to learn the cost", ""
     if report.failed_gate is not None:
-        return gate_step(report.failed_gate), ""
+        return gate_step(report, report.failed_gate), ""
     if is_load:
         return "plan a higher load, to find the first limit", ""
     if not best:

@@ -246,6 +246,8 @@ def _worst_harm(subject: Subject) -> tuple[str, list[str]]:
         clause, first = prediction(report, harms[0]), harms[0].workload
     elif checks:
         clause, first = check_prediction(checks[0]), checks[0].workload
+    elif "harm" in subject.candidate.drill_statuses:
+        return "a workload would fare worse in a drill than it does today", []
     else:
         return "the change is worse than the cluster as it is", list(report.verdict.lines)
     harmed = dict.fromkeys(harm.workload for harm in report.rulings_of(name, "harm"))
@@ -263,7 +265,7 @@ def _missing(subject: Subject) -> str:
         return f"{counted(len(report.seeds), 'run')} cannot rule out harm"
     gaps = report.coverage.gaps_of(name) if report.coverage else []
     if not gaps:
-        return ""
+        return "a drill of the change has no verdict" if "not evaluated" in subject.candidate.drill_statuses else ""
     reason, row = gaps[0].reason, GAP_CODES.get(gaps[0].code)
     if row is not None and row.brief and not _fits(f"{Outcome.NOT_EVALUATED.word}: {reason}."):
         return row.brief
@@ -337,7 +339,7 @@ def _monthly(report: ComparisonReport, cost: StatedCost) -> str:
         text += f" ({share_of(cost.share)})"
     if report.is_estimate:
         return f"an estimated {text}"
-    return f"about {text}" if cost.is_rounded else text
+    return text if cost.monthly == cost.unrounded else f"about {text}"
 
 
 def cost_of(report: ComparisonReport, candidate: CandidateReport) -> Difference | None:
