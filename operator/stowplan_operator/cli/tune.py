@@ -105,7 +105,7 @@ def _allowed(ctx: click.Context, param: click.Parameter, values: tuple[str, ...]
 )  # fmt: skip
 @click.option(
     "--lower-limits", is_flag=True,
-    help="Shrink Guaranteed pods too, as far as recorded bursts, memory peaks, heap sizes and starts allow. "
+    help="Lower the limits of Guaranteed pods, and memory limits that equal their requests, as far as is safe. "
     "Default: no limit is lowered.",
 )  # fmt: skip
 @click.option(
