@@ -178,6 +178,17 @@ def test_a_higher_limit_ends_the_kills_of_an_init_container(tmp_path):
     assert [(edit["key"], edit["value"]) for edit in kills["edits"]] == [("memoryLimit@wait", "300Mi")]
 
 
+@pytest.mark.parametrize(("memory", "keys"), [("1024Mi", ["memoryLimit", "memory"]), ("512Mi", ["memoryLimit"])])
+def test_the_fix_for_a_kill_keeps_a_memory_request_equal_to_its_limit(tmp_path, memory, keys):
+    resources = {"requests": {"memory": memory}, "limits": {"memory": "1Gi"}}
+    cluster = Cluster().deployment("web", 1, initContainers=[{"name": "wait", "image": "a", "resources": resources}])
+    killed = {"name": "wait", "lastState": {"terminated": {"reason": "OOMKilled"}}}
+    cluster.of("Pod")[0]["status"]["initContainerStatuses"] = [killed]
+    found = findings(tmp_path, cluster, "--no-replay")
+    (kills,) = (finding for (code, _), finding in found.items() if code == "recorded-oom-kills")
+    assert {edit["key"]: edit["value"] for edit in kills["edits"]} == {f"{key}@wait": "1536Mi" for key in keys}
+
+
 @pytest.mark.parametrize(("memory", "is_held"), [(85, True), (40, False)])
 def test_idle_replicas_are_a_finding_if_memory_holds_them(tmp_path, memory, is_held):
     cluster = Cluster().deployment("web", 9).hpa("web", 9, "5m", 20)

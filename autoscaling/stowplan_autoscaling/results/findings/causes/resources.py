@@ -11,8 +11,9 @@ from stowplan_autoscaling.edits.remedy import (
     Values,
     on_templates,
 )
+from stowplan_autoscaling.loading.admission.applying import CONTAINERS, amounts_of
 from stowplan_autoscaling.loading.manifests import Manifest
-from stowplan_autoscaling.loading.owners import Owners, at, entries
+from stowplan_autoscaling.loading.owners import Owners, at, entries, template_of
 from stowplan_autoscaling.loading.queries.limits import CLEAR_RAISE, cleared_memory_limit, limits_of
 from stowplan_autoscaling.spec.recording import Incident
 from stowplan_scheduler.quantity import NANOS, parse_quantity
@@ -56,7 +57,18 @@ def _more_memory(problem: Problem, holder: Manifest) -> Values:
         enough = CLEAR_RAISE * (incident.memory_limit or limit)
         if incident.oom_kills and not incident.leaks and limit < enough:
             values[f"memoryLimit@{incident.container}"] = _mebibytes(enough)
+            if _requests_its_limit(holder, incident.container):
+                values[f"memory@{incident.container}"] = _mebibytes(enough)
     return values
+
+
+def _requests_its_limit(holder: Manifest, name: str) -> bool:
+    """Return whether a container states a memory request that equals its limit, so that both have to rise."""
+    pod = at(template_of(holder), "spec")
+    containers = {container.get("name"): container for part in CONTAINERS for container in entries(pod, part)}
+    amounts = amounts_of(at(containers.get(name), "resources"))
+    request = amounts["requests"].get("memory")
+    return request is not None and request == amounts["limits"].get("memory")
 
 
 def _used_memory(problem: Problem, holder: Manifest) -> Values:
@@ -85,7 +97,11 @@ def _enough_limit(problem: Problem, holder: Manifest) -> Values:
         if not isfinite(cleared):
             return {key: NULL}
         amounts.append(_mebibytes(cleared))
-    return {key: max(amounts, key=parse_quantity)}
+    enough = max(amounts, key=parse_quantity)
+    # A limit that the change has just set may equal the request by chance.
+    if limit == today and _requests_its_limit(holder, need.container):
+        return {key: enough, f"memory@{need.container}": enough}
+    return {key: enough}
 
 
 def _running_limit(loaded: LoadedSimulation, workload: str, container: str) -> float:
