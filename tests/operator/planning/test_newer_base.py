@@ -55,7 +55,9 @@ def test_an_object_that_this_cluster_may_not_have_is_left_out(write, merged):
 
 def test_a_budget_that_was_renamed_since_does_not_overlap_with_itself(write):
     arguments = write([WEB, budget(name="old")], [WEB, budget()], [workload(replicas=1), budget()])
-    assert [finding.cause for finding in static_findings(*sides(arguments))] == ["pdb"]
+    before, after = sides(arguments)
+    assert [finding.cause for finding in static_findings(before, after)] == ["pdb"]
+    assert "in place of PodDisruptionBudget default/old" in " ".join(before.spec.recording.notes)
 
 
 @pytest.mark.parametrize(("new", "least"), [([budget(2)], [2]), ([], [])])

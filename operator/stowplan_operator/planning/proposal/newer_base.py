@@ -38,12 +38,16 @@ def with_newer_objects(
     # A budget that was renamed would otherwise overlap with itself, and so block every eviction on both sides.
     protected = [_pods_of(value) for value in newer if value["kind"] == "PodDisruptionBudget"]
     written = set(map(_key, base))
-    kept = [
-        value
-        for value in cluster
-        if value["kind"] != "PodDisruptionBudget" or _key(value) in written or _pods_of(value) not in protected
-    ]
-    return [*kept, *newer], _warning(list(map(_key, newer)), edits)
+    kept, replaced = [], []
+    for value in cluster:
+        if value["kind"] == "PodDisruptionBudget" and _key(value) not in written and _pods_of(value) in protected:
+            replaced.append(str(_key(value)))
+        else:
+            kept.append(value)
+    warning = _warning(list(map(_key, newer)), edits)
+    if replaced:
+        warning += f", in place of {some_of(replaced)}"
+    return [*kept, *newer], warning
 
 
 def _newer(cluster: Sequence[Object], base: Iterable[Object], edits: Sequence[ObjectEdit]) -> Iterator[Object]:
