@@ -5119,7 +5119,7 @@ spec:
                         description: 'Raise requests, limits and maxReplicas that are too low. Default: true.'
                         type: boolean
                       lowerLimits:
-                        description: 'Shrink Guaranteed pods too, as far as the recorded peaks allow. Default: false.'
+                        description: 'Shrink Guaranteed pods and equal memory limits too, if safe. Default: false.'
                         type: boolean
                       minReplicas:
                         description: 'No minReplicas is lowered below this. Default: 2.'

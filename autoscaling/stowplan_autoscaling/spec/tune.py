@@ -33,7 +33,7 @@ class TuneSpec(Part):
         "Opportunities to patch too, if they save and harm nothing. It needs wholeCluster.", max_length=2
     )
     repairs: bool = option(True, "Raise requests, limits and maxReplicas that are too low.")
-    lower_limits: bool = option(False, "Shrink Guaranteed pods too, as far as the recorded peaks allow.")
+    lower_limits: bool = option(False, "Shrink Guaranteed pods and equal memory limits too, if safe.")
     min_replicas: int = option(2, "No minReplicas is lowered below this.", ge=1, le=10_000)
     margin: _Percent | None = option(None, "Headroom of requests, such as 20%. Absent: by each container's volatility.")
     max_target: _Percent | None = option(

@@ -77,7 +77,7 @@ def test_requests_stay_within_a_limit_range(tmp_path):
     """The running pods of a dump keep serving while admission refuses their replacements, so no outcome shows it."""
     cluster = RecordedCluster(1800)
     cluster.node("node-0", cpu=32)
-    app = {**container(), "resources": {"requests": {"cpu": "2", "memory": "2Gi"}, "limits": {"memory": "2Gi"}}}
+    app = {**container(), "resources": {"requests": {"cpu": "2", "memory": "1900Mi"}, "limits": {"memory": "2Gi"}}}
     cluster.workload("web", [Life()] * 8, 0.2, containers=[app])
     cluster.add(hpa("web", minReplicas=8))
     bounds = {"type": "Container", "min": {"cpu": "800m"}, "maxLimitRequestRatio": {"memory": "4"}}
