@@ -9,6 +9,7 @@ from typing import TYPE_CHECKING, Final
 from stowplan_autoscaling.edits.origins import Origins
 from stowplan_autoscaling.keda.objects import DEFAULT_COOLDOWN_PERIOD
 from stowplan_autoscaling.results.findings import finding
+from stowplan_scheduler.names import ZONE_LABEL
 from stowplan_scheduler.objects import Affinity
 from stowplan_scheduler.quantity import parse_quantity
 from stowplan_scheduler.selectors import LabelQuery
@@ -123,9 +124,13 @@ def _unknown_preference(assembly: Assembly, pod: Pod) -> str:
     keys = [
         rule.topology_key for rule in pod.spec.topology_spread_constraints if rule.when_unsatisfiable != "DoNotSchedule"
     ]
-    if apart := (pod.spec.affinity or Affinity()).pod_anti_affinity:
-        keys += [term.topology_key for term in apart.required_during_scheduling_ignored_during_execution]
+    apart = (pod.spec.affinity or Affinity()).pod_anti_affinity
+    if apart:
         preferred = apart.preferred_during_scheduling_ignored_during_execution
         keys += [weighted.pod_affinity_term.topology_key for weighted in preferred]
+    # Charts and operators prefer several zones whether or not a cluster has any, so that is no mistake.
+    keys = [key for key in keys if key != ZONE_LABEL]
+    if apart:
+        keys += [term.topology_key for term in apart.required_during_scheduling_ignored_during_execution]
     nodes = assembly.server.all("Node").values()
     return next((key for key in keys if nodes and not any(key in node.metadata.labels for node in nodes)), "")

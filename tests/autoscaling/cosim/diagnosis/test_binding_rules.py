@@ -320,7 +320,7 @@ def spreading(**rule):
         ("cooldown", keda(cooldownPeriod=1800), keda(cooldownPeriod=300)),
         ("target-above-limit", limited(95), limited(85)),
         ("spread-selector", spreading(labelSelector={"matchLabels": {"app": "wbe"}}), spreading()),
-        ("topology-key", spreading(topologyKey="rack"), spreading()),
+        ("topology-key", spreading(topologyKey="rack"), spreading(topologyKey="topology.kubernetes.io/zone")),
     ],
 )
 def test_a_setting_that_can_never_take_effect_is_a_finding(tmp_path, cause, inert, sound):
