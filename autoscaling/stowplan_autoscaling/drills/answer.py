@@ -70,7 +70,8 @@ def _patches(report: DrillReport) -> list[Listing]:
     """Return the exact edits with which the fixes were confirmed."""
     listings = []
     for written in report.patches:
-        listings.append(Listing(f"Confirmed edits, in {written.folder}/", written.outline))
+        title = f"Confirmed edits, in {written.folder}/ (undo in {written.undo}/)"
+        listings.append(Listing(title, written.outline))
         listings.append(Listing("Their exact values", written.edits, is_folded=True))
         listings.append(Listing("Do this by hand", list(map(sentence, written.by_hand))))
     return listings

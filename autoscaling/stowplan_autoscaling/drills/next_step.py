@@ -56,7 +56,7 @@ def _for_change(report: DrillReport, asked: Asked) -> Paragraph:
             return _with_fixes(
                 report,
                 asked,
-                "do not apply it as it is. Simulate it with its fixes. If no drill gets worse, apply both.",
+                "do not apply it as it is. Add its fixes, and drill again. If no drill gets worse, apply both.",
             )
         return _step("do not apply it.")
     if "not evaluated" in statuses:

@@ -53,12 +53,14 @@ def run_drill(options: Mapping[str, Any], of_cluster: Sequence[str]) -> int:
     """
     results, quiet = options["results"], options["quiet"]
     source, originals = _simulation_file(options, of_cluster), {}
-    # A Simulation of the user's takes no --patch, so no command can follow it.
     is_own_simulation = source is not None and not options["example"]
     is_own_example = options["example"]
     is_alone = options["jobs"] == 1 and options["executor"] is None
     executor = None if is_alone else executor_of(options["executor"], options["jobs"])
     proposal = Proposal(**{each.name: options[each.name] for each in fields(Proposal)})
+    # These take no --patch, or cannot be read again, so no command can follow them.
+    is_piped = "-" in (*proposal.files, *proposal.patches)
+    can_repeat = not (is_own_simulation or proposal.base or proposal.migrate or is_piped)
     with ExitStack() as lock:
         if source is None:
             written = prepare(lock, inputs_of(options), results, proposal, seeds=options["seeds"], quiet=quiet)
@@ -84,7 +86,7 @@ def run_drill(options: Mapping[str, Any], of_cluster: Sequence[str]) -> int:
         failures = tripped(report.statuses(), options["fail_on"])
         asked = Asked(
             results,
-            arguments=None if is_own_simulation else options["arguments"],
+            arguments=options["arguments"] if can_repeat else None,
             sets=proposal.sets,
             fails_gate=bool(failures),
             multiplies_load=any(target_and_key(argument)[1] == LOAD for argument in proposal.sets),
@@ -122,11 +124,8 @@ def _edited_example(
 
 def _print(report: DrillReport, options: Mapping[str, Any], asked: Asked) -> None:
     results = options["results"]
-    paths = {} if report.patches else {"results": str(Path(results))}
-    if report.patches:
-        paths["patches"] = ", ".join(str(Path(results, written.folder)) for written in report.patches)
-    if not options["no_report"] and not report.is_interrupted:
-        paths["report"] = str(Path(results, PAGE))
+    has_page = not options["no_report"] and not report.is_interrupted
+    paths = {"report": str(Path(results, PAGE))} if has_page else {"results": str(Path(results))}
     with reader_may_leave():
         if options["output"] == "table":
             print_answer(answer_of(report, asked), sys.stdout, paths, details=options["details"])
