@@ -104,6 +104,9 @@ def test_harm_ends_the_question(plan):
     _, comparison = plan("--quick", *lower, "--fail-on=harm", "--no-report", "--details", code=3)
     assert not comparison["scope"]["isWholeCluster"]
     assert comparison["seeds"] == [0, 1]
+    [limit] = next(found["edits"] for found in comparison["candidates"][1]["findings"] if found["edits"])
+    fix = f"--set=deploy/{SERVICE}:{limit['key']}={limit['value']}"
+    plan("--quick", fix, "--fail-on=harm,not-evaluated", "--no-report", "--seeds=1")
 
 
 @pytest.mark.slow

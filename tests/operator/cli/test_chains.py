@@ -1,0 +1,82 @@
+"""Whoever runs the command that an answer prints comes to an end."""
+
+import shlex
+from pathlib import Path
+
+import pytest
+
+from support.commands import invoke
+from support.drill_clusters import Cluster
+from support.eks_dump import stored
+from support.production_dumps import file_of
+
+pytestmark = pytest.mark.slow
+
+SNAPSHOT = "--snapshot cluster.json --no-prometheus"
+
+
+@pytest.fixture(autouse=True)
+def in_folder(tmp_path, monkeypatch):
+    monkeypatch.chdir(tmp_path)
+
+
+def followed(command):
+    """Return the output of a command, and of the first one that each answer prints."""
+    answers = []
+    while command:
+        assert len(answers) <= 3, answers
+        result = invoke(*shlex.split(command)[1:], "--seeds", 1, "-j1", "--no-report")
+        answers.append(" ".join(result.output.split()))
+        lines = map(str.strip, result.stdout.replace("\\\n", " ").splitlines())
+        command = next((line for line in lines if line.startswith("stowplan ")), "")
+    return answers
+
+
+def test_the_drill_that_plan_asks_for_does_not_lead_back_to_plan():
+    Cluster().deployment("web", 3).write(Path())
+    budget = stored("PodDisruptionBudget", "web", {"selector": {"matchLabels": {"app": "web"}}, "maxUnavailable": 1})
+    plan, drill = followed(f"stowplan plan {SNAPSHOT} -f {file_of('budget.json', budget)}")
+    assert "If that finds no harm, apply it." in plan
+    assert "Next: apply it." in drill
+
+
+def test_the_fix_of_a_drill_takes_the_place_of_the_set_that_did_harm():
+    Cluster().deployment("web", 3).write(Path())
+    harmed, fixed = followed(f"stowplan drill zone {SNAPSHOT} --set deploy/web:replicas=1")
+    assert "Harm: shop/web would be down" in harmed
+    assert "Next: apply it." in fixed
+
+
+def test_a_fix_overrides_a_pattern():
+    Cluster().deployment("web", 3).hpa("web", 3, "340m", 9).write(Path())
+    answers = followed(f"stowplan plan {SNAPSHOT} --set 'hpa/*:max=2'")
+    assert "overrides the value of --set hpa/*:max=2" in answers[1]
+    assert "Next: do not apply it." in answers[-1]
+
+
+def test_a_set_says_that_it_overrides_a_patch():
+    Cluster().deployment("web", 3).write(Path())
+    patch = file_of("patch.json", stored("Deployment", "web", {"replicas": 5}))
+    [answer] = followed(f"stowplan plan {SNAPSHOT} --patch {patch} --set deploy/web:replicas=4")
+    assert answer.count("overrides the value of --patch for spec.replicas") == 1
+
+
+def test_a_fix_that_adds_a_budget_has_a_patch_and_a_command():
+    cluster = Cluster(2, karpenter=["on-demand"], disruption={"consolidationPolicy": "WhenEmptyOrUnderutilized"})
+    for name, node in zip(("api", "web"), cluster.nodes, strict=True):
+        for pod in cluster.deployment(name, 2, ready_after=60).of("Pod")[-2:]:
+            pod["spec"]["nodeName"] = node
+    cluster.write(Path())
+    first, second = followed(f"stowplan plan {SNAPSHOT}")
+    assert "--patch stowplan-plan/fixes/no-ready-pod-" in first
+    assert "Deployment shop/api would no longer go down." in second
+
+
+def test_lower_requests_that_cost_more_are_not_to_be_applied():
+    """The HPA answers with more replicas, and each node has memory for one."""
+    cluster = Cluster(karpenter=["on-demand"]).deployment("web", 3).hpa("web", 3, "340m", 9)
+    for item in (*cluster.of("Deployment"), *cluster.of("ReplicaSet"), *cluster.of("Pod")):
+        item["spec"].get("template", item)["spec"]["containers"][0]["resources"]["requests"]["memory"] = "9Gi"
+    cluster.write(Path())
+    [answer] = followed(f"stowplan plan {SNAPSHOT} --set deploy/web:cpu=250m")
+    assert "Next: keep the requests as they are. This saves nothing." in answer
