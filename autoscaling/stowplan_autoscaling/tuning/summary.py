@@ -209,20 +209,22 @@ def _reason(search: Search, change: Change, confirmed: Confirmed) -> str:
 
 def _cost(search: Search, report: TuningReport, comparison: ComparisonReport) -> Cost:
     before, after = report.totals
-    shown = f"runs show {percent(after.cost / before.cost - 1)}" if before.cost else ""
+    cost = next((found for found in comparison.differences if found.metric == "costPerMonth"), None)
+    control = comparison.candidates[-1].control
+    share = after.cost / before.cost - 1 if before.cost else None
+    source = ""
+    if cost is not None and control is not None and control.moves_cost:
+        share, source = cost.share, "a run with the same restarts"
+    shown = "" if share is None else f"runs show {percent(share)}"
     if doubt := _doubt_about_cost(search, comparison):
         return Cost(doubt=f"{doubt}. The {shown}" if shown else doubt)
-    cost = next((found for found in comparison.differences if found.metric == "costPerMonth"), None)
     if cost is not None and cost.outcome in {"better", "worse"}:
         return Cost(-cost.median, cost.share or 0.0, comparison.is_estimate)
     if not has_autoscaler(search.trials.today):
         return Cost(has_autoscaler=False)
-    control = comparison.candidates[-1].control
-    if control is not None and control.moves_cost:
-        return Cost(source="a run with the same restarts")
-    if shown and abs(after.cost - before.cost) > SAME_COST * before.cost:
+    if share is not None and abs(share) > SAME_COST:
         return Cost(doubt=f"the {shown}, which may be chance")
-    return Cost()
+    return Cost(source=source)
 
 
 def _side_effects(search: Search, comparison: ComparisonReport) -> list[str]:
