@@ -11,6 +11,7 @@ from typing import TYPE_CHECKING, Final
 from stowplan_autoscaling.loading.admission.applying import restarted
 from stowplan_autoscaling.loading.changed_fields import is_running
 from stowplan_autoscaling.loading.owners import template_of
+from stowplan_autoscaling.spec.node_pools import Disruption, duration_of
 
 if TYPE_CHECKING:
     from stowplan_autoscaling.loading.load import LoadedSimulation
@@ -19,9 +20,7 @@ if TYPE_CHECKING:
     from .records import ChangeRecord
 
 _ROLLED_KINDS: Final = ("Deployment", "StatefulSet", "DaemonSet")
-_SCALE_DOWN: Final = re.compile(
-    r"disruption\.(consolidat|budgets)|scale-down-|scaleDown|skip-nodes-with-|skipNodesWith"
-)
+_SCALE_DOWN: Final = re.compile(r"scale-down-|scaleDown|skip-nodes-with-|skipNodesWith")
 
 
 @dataclass(frozen=True, slots=True)
@@ -75,9 +74,27 @@ def with_equal_restarts(unchanged: LoadedSimulation, restarts: Restarts) -> Load
 
 
 def edits_scale_down(records: Iterable[ChangeRecord]) -> bool:
-    """Return whether a change edits when the node autoscaler removes the nodes that are there."""
+    """Return whether a change edits when the Cluster Autoscaler removes the nodes that are there."""
     edits = (record for record in records if record.action == "changed" and not record.workloads)
     return any(_SCALE_DOWN.search(record.leaf.path) for record in edits)
+
+
+def eases_consolidation(before: LoadedSimulation, after: LoadedSimulation) -> bool:
+    """Return whether a change may let Karpenter remove nodes that it keeps today."""
+    today = {pool.name: pool.spec.disruption for pool in before.pools}
+    return any(_removes_more(today[pool.name], pool.spec.disruption) for pool in after.pools if pool.name in today)
+
+
+def _removes_more(old: Disruption, new: Disruption) -> bool:
+    old_wait, new_wait = duration_of(old.consolidate_after), duration_of(new.consolidate_after)
+    if new_wait is None:
+        return False
+    if old_wait is None or new_wait < old_wait:
+        return True
+    if new.consolidation_policy == "WhenEmpty":
+        # This policy repacks nothing, and only a budget of zero keeps an empty node for long.
+        return any(budget.nodes in {"0", "0%"} and budget not in new.budgets for budget in old.budgets)
+    return new.consolidation_policy != old.consolidation_policy or new.budgets != old.budgets
 
 
 def outdated_nodes(loaded: LoadedSimulation) -> set[str]:

@@ -232,6 +232,7 @@ class Control(ReportPart, frozen=True, kw_only=True):
     """The baseline's findings that the restarts alone end."""
     jobs: tuple[str, ...] = ()
     """The change's new Jobs, which run in this cluster too."""
+    unused_commitment: float = 0.0
 
 
 class CandidateReport(ReportPart, frozen=True, kw_only=True):

@@ -4,10 +4,14 @@ import json
 import shutil
 
 import pytest
+from msgspec.structs import replace
 
 from stowplan_autoscaling.experiment import compare, plan_of
 from stowplan_autoscaling.experiment.comparison import read_comparison
 from stowplan_autoscaling.experiment.executors.runner import InProcess
+from stowplan_autoscaling.experiment.judging.side_effects import side_effects_of
+from stowplan_autoscaling.experiment.judging.statistics import band
+from stowplan_autoscaling.experiment.judging.subject import Subject
 from stowplan_operator.planning.predictions import prediction_of
 from support.drill_clusters import Cluster
 from support.eks_dump import stored
@@ -67,6 +71,19 @@ def test_consolidation_beside_a_label_keeps_its_saving(tmp_path):
     assert "would also remove underused nodes" in text
 
 
+def test_a_budget_and_a_longer_wait_beside_a_label_save_nothing(tmp_path):
+    slower = {"disruption": {"budgets": [{"nodes": "2"}], "consolidateAfter": "10m"}}
+    _, report = ask(tmp_path, loose(), pool=LABEL | slower)
+    assert stated(report) == 0
+
+
+def test_a_label_is_not_blamed_for_the_commitment_that_any_replacement_leaves_unused(tmp_path):
+    (tmp_path / "prices.csv").write_text("instanceType,price,committed,committedPrice\nm5.xlarge,0.2,4,0.1\n")
+    text, report = ask(tmp_path, loose(), "--prices", tmp_path / "prices.csv", pool=LABEL)
+    assert report.candidates[1].unused_commitment == pytest.approx(NODE, rel=0.05)
+    assert text.startswith("No harm found.")
+
+
 def test_a_cheaper_type_saves_its_price_and_does_not_fix_the_policy(tmp_path):
     cheaper = {"key": "node.kubernetes.io/instance-type", "operator": "In", "values": ["m6a.xlarge"]}
     on_demand = {"key": "karpenter.sh/capacity-type", "operator": "In", "values": ["on-demand"]}
@@ -116,3 +133,11 @@ def test_a_node_group_gets_a_control_for_replaced_nodes_but_not_for_removed_ones
     changed = report.candidates[1]
     assert (stated(report), changed.control.nodes) == (0, 4)
     assert changed.control.metrics["evictions"].median == changed.metrics["evictions"].median > 0
+
+
+def test_only_the_evictions_of_the_restarts_are_said_to_happen_once(tmp_path):
+    _, report = ask(tmp_path, loose(), pool=LABEL)
+    changed = report.candidates[1]
+    noisy = replace(changed, metrics=changed.metrics | {"evictions": band([50.0])})
+    (once,) = (effect for effect in side_effects_of(Subject(report, noisy)) if effect.kind == "evictions")
+    assert (once.lasts, once.amount) == (False, changed.control.metrics["evictions"].median)

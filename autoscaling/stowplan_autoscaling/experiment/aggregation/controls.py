@@ -7,11 +7,11 @@ from typing import TYPE_CHECKING, Final
 
 from msgspec.structs import replace
 
-from stowplan_autoscaling.diff.restarts import edits_scale_down, restarts_between
+from stowplan_autoscaling.diff.restarts import eases_consolidation, edits_scale_down, restarts_between
 from stowplan_autoscaling.experiment.comparison import Control
 from stowplan_autoscaling.experiment.edit_effect import RunState, is_in
 from stowplan_autoscaling.experiment.judging.outcomes import COSTS
-from stowplan_autoscaling.experiment.judging.statistics import Sample, Weight, band, weigh
+from stowplan_autoscaling.experiment.judging.statistics import Sample, Weight, band, quantile, weigh
 from stowplan_autoscaling.results.levels import rounded
 
 from .findings import findings_of
@@ -56,7 +56,8 @@ class Controls:
             known = values.keys() & self._untouched[seed].values.keys()
             self._figures[candidate][seed] = {name: values[name] for name in (*_OF_NODES, _EVICTIONS) if name in known}
         cost = self._cost(candidate)
-        if cost.rise < -cost.tolerance and edits_scale_down(changes.records):
+        before, after = self._plan.first, self._plan.loaded[candidate]
+        if cost.rise < -cost.tolerance and (edits_scale_down(changes.records) or eases_consolidation(before, after)):
             # The policy keeps these nodes away for good, while a restart frees them only until the next peak.
             del self._figures[candidate]
 
@@ -104,6 +105,7 @@ class Controls:
             metrics={name: values for name, values in bands.items() if values is not None},
             moves_cost=self.sets_cost(candidate) and weigh(self._cost(candidate)) in {Weight.REAL, Weight.UNDECIDED},
             ended_findings=tuple(found for found in findings_of(self._untouched) if not is_in(found, restarted)),
+            unused_commitment=quantile([run.unused_commitment for run in self._runs[candidate].values()], 0.5),
         )
 
     def _cost(self, candidate: str) -> Sample:

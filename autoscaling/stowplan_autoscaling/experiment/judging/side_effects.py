@@ -84,7 +84,13 @@ def _evictions_of_restarts(subject: Subject) -> SideEffectReport | None:
     untouched, changed = (side.metrics.get("evictions") for side in (subject.baseline, subject.candidate))
     if subject.candidate.control is None or untouched is None or changed is None or changed.low <= untouched.high:
         return None
-    amount = ceil(changed.median - untouched.median)
+    # Evictions beyond those of the control or of the transition are not known to end.
+    transition = subject.candidate.transition
+    of_transition = sum(transition.evictions.values()) if transition else 0
+    of_restarts = subject.reference.metrics["evictions"].median - untouched.median
+    amount = ceil(min(changed.median - untouched.median, max(of_restarts, of_transition)))
+    if amount <= 0:
+        return None
     return SideEffectReport(kind="evictions", lasts=False, amount=amount, by_workload=_added_evictions(subject))
 
 
@@ -144,7 +150,7 @@ def _unfinished_deletion(subject: Subject) -> SideEffectReport | None:
 
 def _unused_commitment(subject: Subject) -> SideEffectReport | None:
     cost = subject.baseline.metrics.get("costPerMonth")
-    unused = subject.candidate.unused_commitment - subject.baseline.unused_commitment
+    unused = subject.candidate.unused_commitment - subject.reference.unused_commitment
     if cost is None or unused < max(_NOTABLE_SPEND * cost.median, 1):
         return None
     return SideEffectReport(kind="unused-commitment", amount=rounded(unused))

@@ -142,7 +142,7 @@ class Subject:
             return replace(baseline, metrics=metrics)
         # The baseline's transition says nothing of the control's nodes.
         metrics["nodes.mean"] = control.metrics.get("nodes.settled", metrics["nodes.mean"])
-        return replace(baseline, metrics=metrics, transition=None)
+        return replace(baseline, metrics=metrics, transition=None, unused_commitment=control.unused_commitment)
 
     def _bears_on(self, found: Finding) -> bool:
         if found.code in {"", SYMPTOM, "recorded-evictions"}:

@@ -53,7 +53,7 @@ def _worded(subject: Subject, effect: SideEffectReport) -> SideEffect:
     if effect.kind == "undrained-nodes":
         why = "Karpenter waits for pods with do-not-disrupt, and for PodDisruptionBudgets that allow no eviction."
         return SideEffect(f"{counted(round(effect.amount), 'old node')} could not be drained", why=(why,))
-    more = "another " if subject.baseline.unused_commitment else ""
+    more = "another " if subject.reference.unused_commitment else ""
     spend = money(effect.amount, subject.report.currency)
     return SideEffect(f"{more}{spend} a month of your committed spend would go unused")
 
