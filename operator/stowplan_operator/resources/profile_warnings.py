@@ -31,6 +31,7 @@ _DEFAULT_WEIGHTS: Final = {_SPREAD: 2, _BALANCE: 1}
 """These plugins work against packing. A higher weight is the author's choice, and counts only as the default."""
 _NATIVE: Final = ("cpu", "memory", "ephemeral-storage")
 _MORE_WEIGHT: Final = "plugins: {score: {enabled: [{name: NodeResourcesFit, weight: 10}]}}"
+_NO_SPREAD: Final = "pluginConfig: [{name: PodTopologySpread, args: {defaultingType: List}}]"
 
 
 def profile_warnings(spec: SchedulerProfileSpec, third_party: Mapping[str, PluginFactory]) -> list[ProfileProblem]:
@@ -108,7 +109,10 @@ def _of_args(profile: EffectiveProfile, args_fields: Mapping[str, str]) -> Itera
     weight, rivals = profile.score_weights[FIT], _spreading_weights(profile)
     if _packs(strategy) and weight < sum(rivals.values()):
         message = f"{strategy.type} has a weight of {weight}, and is outweighed by {' and '.join(rivals)}"
-        yield ProfileProblem(field, f"{message}, so replicas still spread. To pack them, add `{_MORE_WEIGHT}`")
+        cure = f"To pack them, add `{_MORE_WEIGHT}`"
+        if _SPREAD in rivals:
+            cure += f". Pods under a tenth of a node may also need `{_NO_SPREAD}`"
+        yield ProfileProblem(field, f"{message}, so replicas still spread. {cure}")
 
 
 def _of_resources(resources: Sequence[ResourceSpec], field: str) -> Iterator[ProfileProblem]:

@@ -14,6 +14,7 @@ from stowplan_operator.planning.proposal.scheduler_documents import documents_in
 
 PACKS = "scoringStrategy: {type: MostAllocated}"
 WEIGHT = "plugins: {score: {enabled: [{name: NodeResourcesFit, weight: 10}]}}"
+NO_SPREAD = "pluginConfig: [{name: PodTopologySpread, args: {defaultingType: List}}]"
 
 
 def profile(*lines):
@@ -31,6 +32,7 @@ def warnings_of(value):
     ("lines", "field", "cure"),
     [
         ([PACKS], "scoringStrategy", WEIGHT),
+        ([PACKS], "scoringStrategy", NO_SPREAD),
         ([PACKS, "plugins: {score: {disabled: [{name: '*'}]}}"], "scoringStrategy", WEIGHT),
         (["scoringStrategy: {type: LeastAllocated, resources: [{name: CPU}]}"], "resources[0].name", "name: cpu"),
         (["scoringStrategy: {type: LeastAllocated, resources: [{name: mem}]}"], "resources[0].name", "name: memory"),
@@ -41,7 +43,7 @@ def test_lint_plan_and_the_status_give_the_same_warning(lines, field, cure):
     value = profile(*lines)
     (warning,) = warnings_of(value)
     assert warning["field"].endswith(field)
-    assert warning["message"].endswith(f"`{cure}`")
+    assert f"`{cure}`" in warning["message"]
     text = f"{warning['field']}: {warning['message']}"
     assert ProfileCompiler().compile(value["spec"]).warnings == text
     assert documents_in(value, "p.yaml", {})[0].warnings == (f"p.yaml: {text}",)
@@ -65,19 +67,21 @@ def test_the_status_shows_a_score_without_its_pre_score():
 
 
 @pytest.mark.parametrize(
-    ("lines", "names", "nodes"),
+    ("lines", "names", "cores", "nodes"),
     [
-        ([PACKS], [""], 6),
-        ([PACKS, WEIGHT], [""], 1),
-        ([PACKS, WEIGHT], ["pack"], 1),
-        ([PACKS, WEIGHT], ["pack", ""], 6),
+        ([PACKS], [""], 4, 6),
+        ([PACKS, WEIGHT], [""], 4, 1),
+        ([PACKS, WEIGHT], [""], 8, 6),
+        ([PACKS, WEIGHT, NO_SPREAD], [""], 8, 1),
+        ([PACKS, WEIGHT], ["pack"], 4, 1),
+        ([PACKS, WEIGHT], ["pack", ""], 4, 6),
     ],
 )
-def test_simulate_takes_a_scheduler_profile_and_the_advised_weight_packs(tmp_path, lines, names, nodes):
+def test_simulate_takes_a_scheduler_profile_and_the_advised_weight_packs(tmp_path, lines, names, cores, nodes):
     objects = []
     for name in "abcdef":
         metadata = {"name": name, "labels": {"kubernetes.io/hostname": name}}
-        status = {"allocatable": {"cpu": "4", "memory": "16Gi", "pods": "110"}}
+        status = {"allocatable": {"cpu": str(cores), "memory": f"{4 * cores}Gi", "pods": "110"}}
         objects.append({"apiVersion": "v1", "kind": "Node", "metadata": metadata, "status": status})
     for name in names:
         labels, resources = {"app": f"web{name}"}, {"requests": {"cpu": "400m", "memory": "1600Mi"}}
