@@ -49,6 +49,7 @@ def test_the_example_goes_from_its_price_to_its_first_limit(tmp_path):
     grown = plan(tmp_path, "--set", "load=3x").stdout
     assert "maxReplicas (10)" in grown
     assert "shop/web is assumed" in grown
+    assert "The real load of shop/web is unknown" in plan(tmp_path, "--set", "hpa/web:target=90").stdout
     refused = invoke("tune", "-f", tmp_path / "simulation.yaml", "--results", tmp_path / "tuned", code=2)
     assert "no evidence" in refused.output
 

@@ -60,6 +60,8 @@ def _general(plan: Plan, bands: Bands, *, is_estimate: bool) -> Iterator[Note]:
     placeholders = {name for each in plan.loaded.values() for name in placeholders_of(each)}
     if shrunk := _shrunk_without_load(plan, bands, placeholders):
         no_load = f"no load is modelled for {some_of(shrunk)}, so fewer replicas show no harm"
+        if spec.assumed_load:
+            no_load = f"the real load of {some_of(shrunk)} is unknown, so fewer replicas may be too few"
         yield note(
             "no-load", no_load, remedy=field_advice("add it to spec.demand"), is_decisive=spec.has_manifests_alone
         )
