@@ -8,6 +8,7 @@ from pathlib import Path
 from typing import TYPE_CHECKING, Final
 
 from stowplan_autoscaling.diff.effects import changes_between
+from stowplan_autoscaling.diff.job_needs import with_needs_of
 from stowplan_autoscaling.diff.restarts import Restarts, restarts_between, with_equal_restarts, with_new_jobs
 from stowplan_autoscaling.kernel import SECOND
 from stowplan_autoscaling.results.records import TABLES, PodRecord
@@ -83,7 +84,8 @@ class ControlRunner:
         loaded = {}
         for number, (old, new) in enumerate(seeds):
             cell = Cell(number, f"{name}.restart-only", old.measures.seed)
-            loaded[cell] = with_new_jobs(with_equal_restarts(old.loaded, restarts), new.loaded)
+            with_jobs = with_new_jobs(with_equal_restarts(old.loaded, restarts), new.loaded)
+            loaded[cell] = with_needs_of(restarts.jobs, with_jobs, new.loaded)
         runner = Runner(str(Path(self.root, _FOLDER)), loaded.__getitem__, self.stop)
         what = "replaying the same restarts without the change"
         runner.step(what, runner.missing(list(loaded)), self.executor, self.progress)

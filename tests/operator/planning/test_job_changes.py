@@ -8,7 +8,7 @@ from stowplan_autoscaling.experiment import LocalExecutor
 from stowplan_operator.planning import plan
 from support import priced_clusters
 from support.drill_clusters import Cluster
-from support.pull_requests import workload
+from support.pull_requests import CLASS, workload
 
 
 def job(name, image="app:1", cpu="1"):
@@ -43,7 +43,12 @@ def test_a_renamed_job_is_a_new_one_whose_pod_runs(write, cluster):
 def test_the_node_of_a_new_job_is_no_monthly_cost_and_hides_none(tmp_path, options, code):
     large = job("import", cpu="3")
     large["metadata"] |= {"namespace": "shop", "annotations": {"stowplan.io/run-time": "20m"}}
-    (tmp_path / "job.json").write_text(json.dumps(large))
+    volume = {"name": "data", "persistentVolumeClaim": {"claimName": "data"}}
+    large["spec"]["template"]["spec"] |= {"priorityClassName": "high", "volumes": [volume]}
+    claim = {"apiVersion": "v1", "kind": "PersistentVolumeClaim", "metadata": {"name": "data", "namespace": "shop"}}
+    claim["spec"] = {"accessModes": ["ReadWriteOnce"], "resources": {"requests": {"storage": "1Gi"}}}
+    items = [large, CLASS | {"preemptionPolicy": "Never"}, claim]
+    (tmp_path / "job.json").write_text(json.dumps({"apiVersion": "v1", "kind": "List", "items": items}))
     full = Cluster(3, ["on-demand"]).deployment("web", 9, cpu="1200m")
     gate = "--max-cost-increase=1%", "--fail-on=harm,not-evaluated"
     text = priced_clusters.plan(tmp_path, full, "-q", "-f", tmp_path / "job.json", *gate, *options, code=code)
