@@ -4,6 +4,7 @@ import hashlib
 import re
 
 RELEASED = {
+    "0.10.0": "f01d631ae846",
     "0.9.0": "81efb9da37db",
     "0.8.0": "aaee42438554",
     "0.7.0": "6bf458a3a444",
