@@ -350,4 +350,5 @@ class UsageHistory:
 def _moved(table: NDArray[_Number], by: Ints) -> NDArray[_Number]:
     """Each row of a table moved to the left by so many places; what is on the right repeats the last entry."""
     height, width = table.shape
-    return table[np.arange(height)[:, None], np.minimum(np.arange(width) + by[:, None], width - 1)]
+    moved: NDArray[_Number] = table[np.arange(height)[:, None], np.minimum(np.arange(width) + by[:, None], width - 1)]
+    return moved

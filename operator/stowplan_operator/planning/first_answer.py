@@ -10,8 +10,8 @@ from msgspec.structs import replace
 
 from stowplan_autoscaling.edits.origins import rollouts_of
 from stowplan_autoscaling.experiment import ComparisonReport, Executor, LocalExecutor, Plan
+from stowplan_autoscaling.experiment.aggregation.recorded_peaks import rebuilt_at_recorded_peaks
 from stowplan_autoscaling.experiment.aggregation.reviewing import review_of, without_runs
-from stowplan_autoscaling.experiment.checks.recorded_peaks import rebuilt_at_recorded_peaks
 from stowplan_autoscaling.experiment.confidence.coverage import changes_of
 from stowplan_autoscaling.experiment.executors.runner import Progress
 from stowplan_autoscaling.experiment.small_run.running import NeedsWholeClusterError

@@ -63,8 +63,8 @@ def review_of(plan: Plan, changed: Mapping[str, Changes]) -> Review | None:
 
 def with_rollouts(review: Review, plan: Plan, changed: Mapping[str, Changes], found: Mapping[Cell, Measures]) -> Review:
     """Return the review with the rebuilt cluster and the next release, once all runs have shown their peaks."""
+    from stowplan_autoscaling.experiment.aggregation.recorded_peaks import rebuilt_at_recorded_peaks
     from stowplan_autoscaling.experiment.checks.rebuilt import may_crowd_out_jobs, rebuilt_findings
-    from stowplan_autoscaling.experiment.checks.recorded_peaks import rebuilt_at_recorded_peaks
     from stowplan_autoscaling.experiment.checks.rollout import Releases, dropped_replicas, rollout_findings
 
     if not plan.rehearses or any(cell not in found for cell in plan.cells):

@@ -5,11 +5,10 @@ from __future__ import annotations
 from typing import TYPE_CHECKING
 
 from stowplan_autoscaling.diff.exercised import is_exercised
+from stowplan_autoscaling.experiment.checks.rebuilt import rebuilt_findings
+from stowplan_autoscaling.experiment.checks.references import replica_bounds
+from stowplan_autoscaling.experiment.checks.rollout import Releases, RolloutFindings
 from stowplan_autoscaling.experiment.measures.footprints import Footprint
-
-from .rebuilt import rebuilt_findings
-from .references import replica_bounds
-from .rollout import Releases, RolloutFindings
 
 if TYPE_CHECKING:
     from stowplan_autoscaling.diff.effects import Changes
