@@ -167,7 +167,7 @@ class StatedCost(ReportPart, frozen=True, kw_only=True):
 class GatedRise(ReportPart, frozen=True, kw_only=True):
     """A rise of the cost that a cost gate reads. `monthly` is None without prices, and `share` for a free baseline."""
 
-    basis: Literal["difference", "requests", "rebuilt", "releases", "replay"]
+    basis: Literal["difference", "requests", "rebuilt", "releases", "replay", "idle"]
     monthly: float | None
     share: float | None
 
@@ -263,6 +263,8 @@ class CandidateReport(ReportPart, frozen=True, kw_only=True):
     """With "requests", `cost` and `costPerMonth` are the baseline's, plus the price of the added requests."""
     gated_rise: float | None = None
     """The monthly rise that a cost gate reads in place of the difference, even if that is noise."""
+    idle_rise: GatedRise | None = None
+    """Where the load is assumed, the rise with each HPA at its minimum. A cost gate reads this too."""
     explanations: tuple[Finding, ...] = ()
     """The rules that held the replicas and chose the nodes, in the first seed."""
     unused_commitment: float = 0.0

@@ -45,6 +45,7 @@ _BASES: Final = {
     "rebuilt": " once pods and nodes are replaced",
     "releases": f" {ONCE_REPLACED}",
     "replay": " in the replay",
+    "idle": " by its requests at minReplicas",
 }
 
 

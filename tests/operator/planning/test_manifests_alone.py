@@ -66,3 +66,11 @@ def test_the_example_goes_from_its_price_to_its_first_limit(tmp_path):
 def test_the_assumed_load_clears_no_gap_and_lowers_no_gated_cost(tmp_path, edit, gaps, is_too_costly):
     result = plan(tmp_path, "--set", edit, "--max-cost-increase=10%", "-o", "json", code=3 if is_too_costly else 0)
     assert [gap["code"] for gap in json.loads(result.stdout)["coverage"]["gaps"] if gap["candidates"]] == gaps
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize(("limit", "rise"), [("40", "47 USD a month"), ("30%", "33%")])
+def test_a_gate_reads_the_price_of_one_more_idle_replica(tmp_path, limit, rise):
+    """Six replicas cost 280 USD, and the minimum is three."""
+    result = plan(tmp_path, "--set", "hpa/web:min=4", "--max-cost-increase", limit, code=3)
+    assert f"costs {rise} more by its requests at minReplicas" in result.stderr

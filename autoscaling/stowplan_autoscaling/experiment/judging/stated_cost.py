@@ -53,6 +53,8 @@ def gated_rises(subject: Subject) -> Iterator[GatedRise]:
     rebuilt = review.rebuilt_of(candidate.name) if review else None
     if rebuilt and rebuilt.costs_more:
         yield GatedRise(basis="rebuilt", monthly=rebuilt.rise, share=rebuilt.share)
+    if candidate.idle_rise is not None:
+        yield candidate.idle_rise
     cost = subject.difference(_MONTHLY)
     if cost is None:
         hours = subject.difference("nodeHours")

@@ -10,6 +10,7 @@ from typing import TYPE_CHECKING
 
 from msgspec.structs import replace
 
+from stowplan_autoscaling.experiment.comparison import GatedRise
 from stowplan_autoscaling.loading.queries.cpu_targets import cpu_targets
 from stowplan_autoscaling.results.allocation import BYTES_PER_CORE
 from stowplan_autoscaling.results.levels import rounded
@@ -24,25 +25,25 @@ if TYPE_CHECKING:
 
 
 def with_idle_rise(report: ComparisonReport, plan: Plan) -> ComparisonReport:
-    """Return the report, in which a gate reads at least the share by which the requests grow without any load."""
+    """Return the report, in which a gate also reads by how much the requests grow without any load."""
     monthly = next(side.metrics.get("costPerMonth") for side in report.candidates if side.is_baseline)
-    if not plan.first.spec.assumed_load or monthly is None or not (before := _idle_requests(plan.first)):
+    if not plan.first.spec.assumed_load or monthly is None or not (before := _requests(plan.first, is_idle=True)):
         return report
-    costs = (found for found in report.differences if found.metric == "costPerMonth")
-    stated = {cost.candidate: cost.median for cost in costs if not cost.is_noise}
+    idle_cost = monthly.median * before / _requests(plan.first, is_idle=False)
     candidates = []
     for candidate in report.candidates:
-        rise = monthly.median * (_idle_requests(plan.loaded[candidate.name]) / before - 1)
-        gated = stated.get(candidate.name, 0.0) if candidate.gated_rise is None else candidate.gated_rise
-        candidates.append(replace(candidate, gated_rise=rounded(rise)) if rise > max(gated, 0.0) else candidate)
+        share = _requests(plan.loaded[candidate.name], is_idle=True) / before - 1
+        rise = GatedRise(basis="idle", monthly=rounded(share * idle_cost), share=rounded(share))
+        candidates.append(replace(candidate, idle_rise=rise) if share > 0 else candidate)
     return replace(report, candidates=tuple(candidates))
 
 
-def _idle_requests(loaded: LoadedSimulation) -> float:
-    """Return all requests with each HPA on CPU at its minimum, as the bytes of memory that cost the same."""
-    minimums = {scaled.workload.described: scaled.minimum for scaled in cpu_targets(loaded.objects)}
+def _requests(loaded: LoadedSimulation, *, is_idle: bool) -> float:
+    """Return all requests as the bytes of memory that cost the same. If idle, each HPA on CPU is at its minimum."""
+    targets = cpu_targets(loaded.objects)
+    replicas = {scaled.workload.described: scaled.minimum if is_idle else scaled.replicas for scaled in targets}
     total = 0.0
     for name, requested in RecordedCluster(Placement(loaded)).requested.items():
-        amounts = requested.pod * minimums[name] if name in minimums else requested.mean
+        amounts = requested.pod * replicas[name] if name in replicas else requested.mean
         total += float(amounts[CPU] * BYTES_PER_CORE + amounts[MEMORY])
     return total
