@@ -34,6 +34,7 @@ from .gaps import (
     guessed_workloads,
     lost_control_plane,
     unseen_webhooks,
+    without_owned_pods,
     without_unknown_nodes,
 )
 from .judging import as_drain, judged
@@ -117,7 +118,8 @@ class CandidateDrills:
         kind = "upgrade" if is_drain else kind
         self._seen.setdefault(kind, []).append(outcome.recovery)
         recovery, unplaced = without_unknown_nodes(kind, self._loaded, self._focus.recovery(outcome.recovery))
-        gaps = [*self._gaps, *unplaced, *gaps_of(kind, self._loaded, self._focus.nodes(nodes), recovery)]
+        recovery, owned = without_owned_pods(self._loaded, recovery)
+        gaps = [*self._gaps, *unplaced, *owned, *gaps_of(kind, self._loaded, self._focus.nodes(nodes), recovery)]
         gaps += already_down(self._focus.nodes(nodes), self._focus.nodes(self._nodes), recovery)
         if kind not in {"upgrade", "traffic"}:
             gaps = [*lost_control_plane(self._loaded, nodes, self._nodes), *gaps]

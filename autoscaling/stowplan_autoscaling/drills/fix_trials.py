@@ -16,6 +16,7 @@ from stowplan_autoscaling.spec.errors import some_of
 from . import wording
 from .fixes import fixes_of, with_equal_risks
 from .focus import Focus
+from .gaps import without_owned_pods
 from .judging import as_drain, judged
 from .result import DRAIN, DrillResult, Fix, worsened
 from .runs import Outcome, Runs
@@ -72,10 +73,11 @@ class FixTrials:
             if short := set(run.recovery.short_before) - set(self.outcome.recovery.short_before):
                 names = some_of(sorted(short), 2)
                 return _Attempt(fixes, None, f"it leaves {names} short of replicas before any fault")
-            result = judged(drill.judged_as, drill.target, self.focus.recovery(run.recovery), ())
+            loaded = self.runs.load(trial)
+            recovery, _ = without_owned_pods(loaded, self.focus.recovery(run.recovery))
+            result = judged(drill.judged_as, drill.target, recovery, ())
             if drill.kind == DRAIN:
                 result = as_drain(result)
-            loaded = self.runs.load(trial)
             needs = {name: need for name, need in loaded.needs.items() if name in self.focus}
             proposed = fixes_of(with_equal_risks(result, needs), loaded)
             more = [fix for fix in proposed if fix.change and not unfixed.issuperset(fix.objects)]

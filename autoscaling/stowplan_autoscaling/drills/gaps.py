@@ -62,6 +62,20 @@ def without_unknown_nodes(kind: str, loaded: LoadedSimulation, recovery: Recover
     return recovery, gaps
 
 
+def without_owned_pods(loaded: LoadedSimulation, recovery: Recovery) -> tuple[Recovery, list[Gap]]:
+    """Return the recovery with a gap in place of the loss of pods that have an owner, though no controller.
+
+    An operator may recreate these, as the Operator Lifecycle Manager does for a CatalogSource.
+    """
+    lost = {harm.workload for harm in recovery.harms if harm.missing}
+    names = [pod.described for pod in loaded.written if pod.kind == "Pod" and pod.described in lost and manager_of(pod)]
+    if not names:
+        return recovery, []
+    reason = f"it is not known whether the owner of {some_of(names, 1)} recreates a lost pod"
+    gap = new_gap("operator-unknown", reason, remedy="check that its operator does", workloads=names)
+    return replace(recovery, harms=tuple(harm for harm in recovery.harms if harm.workload not in names)), [gap]
+
+
 def _operator_budgets(loaded: LoadedSimulation, recovery: Recovery) -> Iterator[Gap]:
     """Yield a gap for each budget that allows no eviction, where an operator may move the pods itself."""
     objects = {each.described: each for each in loaded.of("PodDisruptionBudget", "StatefulSet")}

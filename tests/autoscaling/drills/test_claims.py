@@ -73,3 +73,10 @@ def test_a_drill_that_passes_writes_no_patch(tmp_path):
     assert report.statuses() == ["passed"]
     assert report.drills[0].findings
     assert not report.patches
+
+
+def test_a_pod_whose_owner_is_no_controller_is_not_said_to_stay_down(tmp_path):
+    cluster = Cluster().bare_pod("catalog", stored("Cluster", "catalog", {}))
+    cluster.of("Pod")[0]["metadata"]["ownerReferences"][0]["controller"] = False
+    [result] = drilled(cluster, tmp_path, "node").drills
+    assert (result.status, [gap.code for gap in result.gaps]) == ("not evaluated", ["operator-unknown"])
