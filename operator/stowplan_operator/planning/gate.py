@@ -136,7 +136,7 @@ def _objection(report: ComparisonReport, name: str, rise: GatedRise, limit: Cost
         if rise.share is None:
             return CostObjection(candidate=name, text=f"has a cost{when}, and {report.baseline} has none")
         over = round(100 * rise.share, 2) - limit.value
-        amount, excess = share_of(rise.share), f"{share_of(over / 100)} of today's cost"
+        amount, excess = share_of(rise.share), f"{share_of(over / 100)} of the cost"
     else:
         if rise.monthly is None:
             text = f"needs more node-hours{when}, and no node has a price: give prices, or a percentage"
