@@ -65,7 +65,7 @@ def comparison_blocks(subject: Subject) -> list[Block]:
     elif report.only or not releases:
         blocks = _workload_tables(report, candidate, effects)
     columns, cells = [Column("", "name", longest=40), *_SIDES], [list(map(Cell, row)) for row in rows]
-    if cells and not releases and _shows_control(candidate):
+    if cells and not releases and candidate.control is not None and _shows_control(candidate):
         # So far, the first figure of the cluster's rows is the control's.
         untouched = _untouched_figures(subject)
         columns.insert(2, Column("One-time only" if candidate.control.jobs else "Restart only", "figure"))
