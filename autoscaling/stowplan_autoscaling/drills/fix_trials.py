@@ -56,8 +56,14 @@ class FixTrials:
             if not second.why_not:
                 confirmed = self._confirmed(second)
                 edits = [fix for fix in edits if fix not in helpful]
-        failed = [replace(fix, why_not=first.why_not, has_failed=True) for fix in edits]
-        return (*confirmed, *failed, *advice)
+        others = [replace(fix, why_not=first.why_not, has_failed=not self._is_untested(fix, first)) for fix in edits]
+        return (*confirmed, *others, *advice)
+
+    def _is_untested(self, fix: Fix, attempt: _Attempt) -> bool:
+        """Return whether a fix is for what blocked an upgrade, and something else stopped the run with the fix."""
+        if attempt.result is None or _blockers(self.drill).isdisjoint(fix.objects):
+            return False
+        return bool(_blockers(attempt.result)) and _harmed(attempt.result).isdisjoint(fix.objects)
 
     def _attempt(self, edits: Sequence[Fix]) -> _Attempt:
         """Run the drill with these edits, and then with those for the problems that they uncover."""
@@ -114,6 +120,10 @@ class FixTrials:
 
 def _objects(fixes: Sequence[Fix]) -> set[str]:
     return {name for fix in fixes for name in fix.objects}
+
+
+def _blockers(drill: DrillResult) -> set[str]:
+    return {name for found in drill.findings if has_trait(found, Trait.STOPS_UPGRADE) for name in found.objects}
 
 
 def _harmed(drill: DrillResult) -> set[str]:

@@ -7,7 +7,8 @@ import pytest
 
 from support.commands import invoke
 from support.drill_clusters import Cluster
-from support.eks_dump import stored
+from support.eks_dump import stored, template
+from support.priced_clusters import grouped
 from support.production_dumps import file_of
 
 pytestmark = pytest.mark.slow
@@ -80,3 +81,21 @@ def test_lower_requests_that_cost_more_are_not_to_be_applied():
     cluster.write(Path())
     [answer] = followed(f"stowplan plan {SNAPSHOT} --set deploy/web:cpu=250m")
     assert "Next: keep the requests as they are. This saves nothing." in answer
+
+
+def test_the_last_step_names_the_script_that_changes_a_node_group():
+    grouped([("work", 2, 2, 2)]).deployment("web", 2, "3").write(Path())
+    [answer] = followed(f"stowplan plan {SNAPSHOT} --set deploy/web:replicas=3 --set nodepool/work:max=5")
+    assert "apply the steps of node-groups.sh and any patches" in answer
+
+
+def test_a_fix_that_uncovers_another_blocker_has_not_failed():
+    cluster = Cluster(1, karpenter=["on-demand"]).deployment("api", 2).budget("api", minAvailable=2)
+    pod = template("etl", restartPolicy="Never")
+    pod["metadata"]["annotations"] = {"karpenter.sh/do-not-disrupt": "true"}
+    job = cluster.add(stored("Job", "etl", {"template": pod}, status={"active": 1}))
+    cluster.pod("etl-0", pod, job)["metadata"]["annotations"] = pod["metadata"]["annotations"]
+    cluster.write(Path())
+    [answer] = followed(f"stowplan drill upgrade {SNAPSHOT}")
+    assert "Try Remove minAvailable" in answer
+    assert "blocked by Job shop/etl" in answer

@@ -276,6 +276,8 @@ def _fixed_line(found: Finding) -> str:
         return f"{named(found.objects)} would no longer go down."
     if found.code == "pods-pending":
         return f"Pods of {named(found.objects)} would no longer stay Pending."
+    if found.code == "recorded-oom-kills":
+        return f"The OOM kills of {named(found.objects)} should end."
     if found.code != "node-kept":
         return f"This would end: {sentence(finding_card(found).title)}"
     detail = str(found.evidence.get("detail", ""))

@@ -164,6 +164,7 @@ def _to_apply(subject: Subject, asked: Asked, *, is_alone: bool) -> tuple[str, s
         if any(change.action == "deleted" for change in diff):
             what += ". If you mean its deletions, make them too, since `kubectl apply` alone deletes nothing"
         return f"{start} {what}. Its undo is in {asked.undo}" if asked.undo else f"{start} {what}", ""
+    what = f"the steps of {patches.script} and any patches" if patches.script else "the patches"
     if asked.files:
-        return f"{start} {some_of(asked.files, 2)}, and then the patches in {patches.folder}", ""
-    return f"{start} the patches in {patches.folder}. Their undo is in {patches.undo}", patches.command
+        return f"{start} {some_of(asked.files, 2)}, and then {what} in {patches.folder}", ""
+    return f"{start} {what} in {patches.folder}. Their undo is in {patches.undo}", patches.command

@@ -28,6 +28,8 @@ class WrittenPatches(NamedTuple):
     folder: str
     undo: str
     command: str
+    script: str = ""
+    """The name of the file in `folder` with the steps that no patch can make, if there are any."""
 
 
 @dataclass(frozen=True)
