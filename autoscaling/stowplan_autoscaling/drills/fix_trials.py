@@ -69,6 +69,7 @@ class FixTrials:
         """Run the drill with these edits, and then with those for the problems that they uncover."""
         drill, fixes = self.drill, list(edits)
         unfixed = _harmed(drill) - _objects(edits)
+        failure = _Attempt(fixes, None)
         for _ in range(_ROUNDS):
             trial = dataclasses.replace(self.outcome.trial, changes=[fix.change for fix in fixes], until="Settled")
             try:
@@ -89,11 +90,12 @@ class FixTrials:
             more = [fix for fix in proposed if fix.change and not unfixed.issuperset(fix.objects)]
             if not more and self._has_worked(_objects(fixes), result):
                 return _Attempt(fixes, result)
+            facts = wording.summary(result, loaded.prices.currency, ", ")
+            failure = _Attempt(fixes, result, f"with it, {drill.title} ends {result.status}: {facts}")
             if not more or any(fix in fixes for fix in more):
                 break
-            fixes += more
-        facts = wording.summary(result, loaded.prices.currency, ", ")
-        return _Attempt(fixes, result, f"with it, {drill.title} ends {result.status}: {facts}")
+            fixes = [*fixes, *more]
+        return failure
 
     def _has_worked(self, repaired: Collection[str], result: DrillResult) -> bool:
         """Return whether the repaired objects are unharmed in a run, and no other fares worse for the fixes."""
