@@ -196,7 +196,7 @@ class CandidateOutcome(ReportPart, frozen=True, kw_only=True):
     cautions: tuple[CautionKind, ...] = ()
     """The reasons for "Caution", the worst first."""
     gated_statuses: tuple[str, ...] = ()
-    """What --fail-on holds against the candidate."""
+    """What --fail-on holds against the candidate, besides its `drill_statuses`."""
     gated_rises: tuple[GatedRise, ...] = ()
 
 

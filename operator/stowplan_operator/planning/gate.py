@@ -98,8 +98,12 @@ def failed_gate(report: ComparisonReport, met: Sequence[str], limit: CostLimit |
     if not met and not objections:
         return None
     too_costly = {objection.candidate for objection in objections}
-    names = [side.name for side in report.candidates if not side.is_baseline]
-    failing = tuple(name for name in names if name in too_costly or tripped(statuses_of(report, name), met))
+    failing = tuple(
+        side.name
+        for side in report.candidates
+        if not side.is_baseline
+        if side.name in too_costly or tripped([*statuses_of(report, side.name), *side.drill_statuses], met)
+    )
     return FailedGate(
         conditions=tuple(met),
         candidates=failing,

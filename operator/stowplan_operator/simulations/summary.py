@@ -80,7 +80,7 @@ def summary_of(answer: Answer, *, has_change: bool, is_live: bool = False) -> di
 
 def _candidate(subject: Subject) -> dict[str, Any]:
     report, name = subject.report, subject.candidate.name
-    statuses = statuses_of(report, name)
+    statuses = [*statuses_of(report, name), *subject.candidate.drill_statuses]
     if tripped(statuses, [HARM]):
         outcome = _HARM
     else:

@@ -78,7 +78,7 @@ def test_details_come_after_the_answer(done: tuple[str, Path, Result]) -> None:
     lines = result.stdout.splitlines()
     assert "- 3 candidates, 2 seeds, 10 min from 2026-01-05T00:00:00Z" in lines
     assert "- waiting p95, at most 5 min" in result.stdout
-    assert "+50.0% worse" in result.stdout
+    assert "+50.0% (worse)" in result.stdout
     assert "cluster.nodeGroups[plain].count" in result.stdout
     assert "(baseline)" in result.stdout
     assert "visits offered" in result.stdout

@@ -164,4 +164,6 @@ def test_columns_keep_their_order_whatever_differs_and_a_loss_is_the_last_to_go(
     report = crowd("short", 2)
     reports = [replace(report, differences=(found,)) for found in report.differences]
     assert len({tuple(ranking_table(one).columns) for one in reports}) == 1
-    assert all(re.search(r" worse  +\d|[\dsh%] +worse$|\d \+50.0%", shown(one), re.MULTILINE) for one in reports)
+    assert all(
+        re.search(r" \(worse\)  +\d|[\dsh%] +\(worse\)$|\d \+50.0%", shown(one), re.MULTILINE) for one in reports
+    )

@@ -69,7 +69,7 @@ def test_a_cell_has_the_median_the_band_and_the_difference() -> None:
     found = (difference("worse", share=1.0, is_indicative=True),)
     lines = lines_of(comparison(today, lean, metrics=metrics, differences=found))
     head = lines.index("waiting (baseline) lean")
-    assert lines[head + 1 : head + 3] == ["wait 30 s [20 s to 40 s] 60 s", "+100%? worse"]
+    assert lines[head + 1 : head + 3] == ["wait 30 s [20 s to 40 s] 60 s", "+100%? (worse)"]
     assert lines[lines.index("packing (baseline) lean") + 1] == "used 50.0% [25.0% to 75.0%] -"
 
 

@@ -171,7 +171,7 @@ CONFIGURATIONS = {
 @pytest.mark.parametrize("form", CONFIGURATIONS)
 def test_every_command_finds_the_configuration(form):
     path, clean = save("config.yaml", CONFIGURATIONS[form]), save("clean.yaml", PACKING)
-    assert "nothing is wrong" in stowplan("profile", "lint", path).stdout
+    assert "MostAllocated has a weight of 1" in stowplan("profile", "lint", path).stdout
     stowplan("profile", "diff", path, clean)
     converted = stowplan("profile", "convert", path, "--name", "packer")
     assert "MostAllocated" in converted.stdout

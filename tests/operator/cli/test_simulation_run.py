@@ -10,6 +10,7 @@ import subprocess
 import sys
 import time
 from io import StringIO
+from itertools import chain, repeat
 from pathlib import Path
 from typing import Any
 from unittest.mock import Mock
@@ -480,7 +481,7 @@ def test_a_sparkline_shows_the_largest_of_each_part() -> None:
 
 def test_progress_tells_virtual_time_speed_and_what_is_left(monkeypatch) -> None:
     """An hour of two in one second: 3,600 times as fast as the clock, and one second to go."""
-    monkeypatch.setattr("stowplan_operator.cli.output.progress.monotonic", iter([0, 1, 1]).__next__)
+    monkeypatch.setattr("stowplan_operator.cli.output.progress.monotonic", chain([0], repeat(1)).__next__)
     bar = Mock(task_ids=[0])
     Display(bar, 0, lambda: math.inf, quiet=False).simulated("shop", 7200, 3600)
     assert bar.update.call_args.kwargs["text"] == "60 min of 2 h  3,600x  ETA 1 s"

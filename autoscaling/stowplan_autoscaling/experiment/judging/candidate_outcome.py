@@ -98,7 +98,6 @@ def _gated_statuses(subject: Subject, rank: Rank) -> Iterator[str]:
     """
     yield rank.status
     yield rank.face_value or rank.status
-    yield from subject.candidate.drill_statuses
     if any(ruling.blocks for ruling in subject.report.rulings_of(rank.candidate)):
         yield "harm"
     if subject.has_gaps:
