@@ -28,9 +28,9 @@ def test_a_limit_without_a_number_is_not_met(shop: Written) -> None:
     assert with_limits(shop, True, None).count("passes, met in") == 1
 
 
-def test_what_could_not_be_compared_is_not_marked_as_the_same(shop: Written) -> None:
+def test_a_headline_that_keeps_the_baseline_has_no_colour(shop: Written) -> None:
     verdict = replace(shop.comparison.verdict, recommended="default")
-    assert ">no change<" in build(replace(shop.comparison, verdict=verdict, differences=()))
+    assert '<p class="headline">' in build(replace(shop.comparison, verdict=verdict, differences=()))
 
 
 def test_the_tolerance_of_a_share_is_in_percentage_points(shop: Written) -> None:

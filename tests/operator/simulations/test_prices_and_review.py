@@ -105,7 +105,7 @@ def test_the_bound_keeps_the_total_cost_and_the_repairs():
 
 @pytest.mark.parametrize(
     ("fields", "ceiling", "gibibytes"),
-    [({}, 8, 4), ({}, 2, 2), ({"memory": "3Gi"}, 8, 3), ({"tune": None}, 8, 1), ({"executor": "Child"}, 8, 1)],
+    [({}, 8, 4), ({}, 2, 2), ({"memory": "3Gi"}, 8, 3), ({"tune": None}, 8, 1), ({"executor": "Child"}, 2, 8)],
 )
 def test_a_review_in_a_job_has_the_memory_for_a_large_cluster(fields, ceiling, gibibytes):
     settings = SimulationSettings(live=True, jobs=True, max_memory=8 << 30, job_max_memory=ceiling << 30)
