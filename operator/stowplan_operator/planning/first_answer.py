@@ -40,7 +40,7 @@ def first_answer(
 ) -> FirstAnswer:  # fmt: skip
     """Return the answer of the static checks, the rebuilt cluster or the small run, whichever has one first.
 
-    Unless it `is_shown` to somebody, no time goes into a small run that cannot be enough.
+    Unless the answer `is_shown`, no time goes into a small run that cannot be enough.
     """
     harm = _proven_harm(question, plan, progress)
     if harm is not None and not (question.quick and harm.why_whole):
