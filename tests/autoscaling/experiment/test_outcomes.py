@@ -216,8 +216,8 @@ def test_a_goal_on_an_unknown_workload_is_refused(tmp_path, metric, message):
 @pytest.mark.parametrize(
     ("nodes", "recommended", "summary"),
     [
-        (20, "x", "Use x: it saves 730 USD a month (5.0%)"),
-        (22, "today", "Inconclusive: x saves 730 USD a month (5.0%), which is within the backtest error of 9.1%. Keep"),
+        (20, "x", "No harm found. Saves 730 USD a month (5.0%)"),
+        (22, "today", "No harm found. The cost does not clearly change."),
         (24, "today", "Not evaluated: the backtest is more than 10% off for node-hours (-16.7%)"),
     ],
 )
