@@ -14,7 +14,9 @@ from stowplan_autoscaling.loading.owners import at, put, template_of, with_templ
 from stowplan_autoscaling.loading.queries.placeholders import placeholders_of
 from stowplan_autoscaling.loading.schedulers.assigning import profile_names, scheduler_name
 from stowplan_autoscaling.loading.schedulers.routing import PROFILE_LABEL
+from stowplan_scheduler.config.profiles import effective_profiles
 from stowplan_scheduler.defaulting import DEFAULT_SCHEDULER_NAME
+from stowplan_scheduler.profiles import plugin_traits
 
 from .loaded import records_between
 
@@ -95,7 +97,7 @@ class SchedulingChange:
 
 
 def scheduling_change(before: LoadedSimulation, after: LoadedSimulation) -> SchedulingChange | None:
-    """Return how a candidate schedules otherwise, or None if no rollout could place a pod elsewhere."""
+    """Return how a candidate schedules otherwise, or None if no rehearsed rollout could show that."""
     records = records_between(before, after)
     of_scheduling = [record for record in records if _is_of_scheduling(record)]
     bearing = [record for record in records if record.bearing in {"capacity", "unknown"}]
@@ -125,7 +127,8 @@ def scheduling_change(before: LoadedSimulation, after: LoadedSimulation) -> Sche
             moves[name] = move
         else:
             others.add(workload_of(now))
-    if not moves:
+    # A rehearsal has the old and the new profiles in one scheduler, which has one queue.
+    if not moves or _queue_sort(before) != _queue_sort(after):
         return None
     old_jobs = _profiles_of_arrivals(before)
     others.update(
@@ -144,6 +147,13 @@ def scheduling_change(before: LoadedSimulation, after: LoadedSimulation) -> Sche
         names_profile=bool(named),
         is_whole_change=not rest,
     )
+
+
+def _queue_sort(loaded: LoadedSimulation) -> tuple[str, object]:
+    """Return the name and the arguments of the plugin that sorts the scheduler's queue."""
+    profile = effective_profiles(loaded.scheduler, plugin_traits(loaded.third_party))[0]
+    plugin = profile.points["queueSort"][0]
+    return plugin, profile.args.get(plugin)
 
 
 def _is_of_scheduling(record: ChangeRecord) -> bool:
