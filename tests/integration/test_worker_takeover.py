@@ -5,6 +5,7 @@ from __future__ import annotations
 import signal
 import time
 from collections.abc import Iterator
+from contextlib import ExitStack
 from pathlib import Path
 from typing import Final
 
@@ -47,10 +48,12 @@ def test_the_second_worker_takes_over_within_the_lease_when_the_first_is_killed(
 
 def test_a_worker_that_is_asked_to_end_hands_over_at_once(bench: Bench, tmp_path: Path) -> None:
     """It answers for what it has sent, gives the Lease back and ends with 0."""
-    with Load(bench.plane, "handed-over", rate=100) as load, bench.worker(tmp_path, "first") as first:
+    with bench.worker(tmp_path, "first") as first:
         first.wait_leading()
-        with bench.worker(tmp_path, "second") as second:
+        with bench.worker(tmp_path, "second") as second, ExitStack() as stack:
             second.wait_ready()
+            # Pods that arrive while the workers start would pile up on a busy machine.
+            load = stack.enter_context(Load(bench.plane, "handed-over", rate=100))
             load.wait_created(20)
             assert first.stop() == 0
             assert seconds_until_it_leads(second, time.monotonic()) < RETRY + SLACK

@@ -194,7 +194,7 @@ def test_without_a_verdict_the_page_says_why_and_nothing_else(shop: Written, tmp
         msgspec.structs.replace(shop.comparison, verdict=judged), str(shop.folder), str(tmp_path / "report.html")
     )
     text = Page(tmp_path / "report.html").text
-    assert "no recommendation" in text
+    assert 'class="headline bad"' in (tmp_path / "report.html").read_text(encoding="utf-8")
     assert "No verdict: why." in text
     assert "No candidate meets all limits" not in text
 
