@@ -27,6 +27,7 @@ def test_the_ratio_is_that_of_the_medians() -> None:
 
 @pytest.mark.rig
 @pytest.mark.slow
+@pytest.mark.further_case
 def test_both_schedulers_place_all_pods(
     rig: Path, tmp_path: Path, monkeypatch: pytest.MonkeyPatch, capsys: pytest.CaptureFixture[str]
 ) -> None:

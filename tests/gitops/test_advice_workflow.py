@@ -218,6 +218,7 @@ def test_unusable_inputs_fail_before_anything_runs(tmp_path, inputs):
     assert (done.returncode, pulls, done.stdout.startswith("::error::")) == (2, [], True)
 
 
+@pytest.mark.further_case
 def test_the_real_advice_passes_its_check_and_is_proposed(tmp_path):
     recording = REPOSITORY / "examples/bookshop/generated.stowplan"
     remote = Remote(tmp_path, [deployment("checkout", "250m", "256Mi", namespace="bookshop")])

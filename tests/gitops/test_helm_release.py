@@ -10,7 +10,7 @@ from gitops.definitions import resources, wait_established
 from gitops.helm import CHART, REPOSITORY, HelmError, helm
 from integration.pod_cluster import pod_cluster
 
-pytestmark = [pytest.mark.rig, pytest.mark.slow]
+pytestmark = [pytest.mark.rig, pytest.mark.slow, pytest.mark.further_case]
 
 OURS = ("--all-namespaces", "--selector=app.kubernetes.io/part-of=stowplan", "--output=name")
 KINDS = "clusterroles,clusterrolebindings,roles,rolebindings,serviceaccounts,services,deployments,flowschemas"

@@ -17,7 +17,7 @@ from integration.simulation_bench import PATIENCE
 from support.prometheus import serving
 from support.undo_records import SMALLER_REQUEST
 
-pytestmark = [pytest.mark.rig, pytest.mark.slow]
+pytestmark = [pytest.mark.rig, pytest.mark.slow, pytest.mark.further_case]
 
 
 @pytest.fixture(scope="module")

@@ -168,6 +168,7 @@ def test_a_review_without_its_tenant_or_certificate_names_the_charts_value(site)
     assert "PRIVATE KEY" not in written
 
 
+@pytest.mark.further_case
 def test_a_scheduled_undo_goes_through_a_saving_an_unknown_result_and_a_rollback(site):
     """The undo has no prediction, so a night without a saving has no figure at all."""
     pod = ["spec", "template", "spec"]

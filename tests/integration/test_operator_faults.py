@@ -135,6 +135,7 @@ def test_the_successor_of_a_killed_worker_does_not_wait_for_its_lease(bench, tmp
         assert operator.stop() == 0
 
 
+@pytest.mark.further_case
 def test_an_api_server_that_is_gone_for_seconds_ends_nothing(bench: OperatorBench, tmp_path: Path) -> None:
     bench.profiles.create("dense", **PACK)
     with bench.operator(tmp_path, options=LONG_LEASE) as operator:
@@ -152,6 +153,7 @@ def test_an_api_server_that_is_gone_for_seconds_ends_nothing(bench: OperatorBenc
         assert operator.stop() == 0
 
 
+@pytest.mark.further_case
 def test_an_api_server_that_is_gone_for_longer_than_the_leases_is_waited_for(
     bench: OperatorBench, tmp_path: Path
 ) -> None:
@@ -218,6 +220,7 @@ def test_operators_without_a_lease_that_run_twice_by_mistake_bind_nothing_twice(
         assert one.stop() == two.stop() == 0
 
 
+@pytest.mark.further_case
 def test_an_operator_that_is_frozen_does_not_write_over_its_successor_when_it_wakes(
     bench: OperatorBench, tmp_path: Path
 ) -> None:
@@ -273,6 +276,7 @@ def test_a_definition_that_lacks_new_fields_of_the_status_gets_the_others(
         assert operator.stop() == 0
 
 
+@pytest.mark.further_case
 def test_a_kind_that_vanishes_ends_the_operator_with_a_reason_and_the_next_says_what_to_apply(
     bench: OperatorBench, repository: Path, tmp_path: Path
 ) -> None:

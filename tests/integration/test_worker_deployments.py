@@ -216,6 +216,7 @@ def asked_at(cluster: PodCluster, pods: Iterable[str]) -> list[str]:
     return [json.loads(line)["ts"] for line in lines]
 
 
+@pytest.mark.further_case
 def test_another_image_replaces_the_pods_one_after_the_other(cluster: PodCluster, shop: str) -> None:
     """As an upgrade of the operator does."""
     before = cluster.workers(shop).keys()

@@ -52,6 +52,7 @@ def test_a_worker_that_is_killed_and_started_again(bench: Bench, tmp_path: Path,
     ("program", "seed"),
     [(API_SERVER, 3), (API_SERVER, 4), (ETCD, 5), *product((API_SERVER, ETCD), MORE)],
 )
+@pytest.mark.further_case
 def test_an_api_server_or_etcd_that_is_killed_and_started_again(
     bench: Bench, tmp_path: Path, program: str, seed: int
 ) -> None:
@@ -69,6 +70,7 @@ def test_an_api_server_or_etcd_that_is_killed_and_started_again(
         assert worker.process.poll() is None, "the worker itself must not have ended"
 
 
+@pytest.mark.further_case
 def test_an_api_server_that_hangs_for_longer_than_the_lease(bench: Bench, tmp_path: Path) -> None:
     """Bindings without an answer are read back; the worker stops leading, and leads again."""
     with Load(bench.plane, "frozen") as load, bench.worker(tmp_path) as worker:

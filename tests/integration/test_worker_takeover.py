@@ -65,6 +65,7 @@ def test_a_worker_that_is_asked_to_end_hands_over_at_once(bench: Bench, tmp_path
             assert moments.count("assumed") == moments.count("bound") > 0
 
 
+@pytest.mark.further_case
 def test_a_worker_that_hangs_loses_its_lease_and_follows_when_it_goes_on(bench: Bench, tmp_path: Path) -> None:
     """Nothing that it had in mind before is sent any more: the new leader's pods are not touched."""
     with Load(bench.plane, "hung", rate=100) as load, bench.worker(tmp_path, "first") as first:

@@ -61,6 +61,7 @@ def test_a_cluster_gives_the_same_bytes_as_this_machine(cluster: DaskCluster, tm
 
 
 @pytest.mark.slow
+@pytest.mark.further_case
 def test_runs_of_a_worker_that_dies_begin_again_on_another(cluster: DaskCluster, tmp_path: Path) -> None:
     """It is said once, and the comparison is complete."""
     heard = Killer(cluster, 1)
@@ -73,6 +74,7 @@ def test_runs_of_a_worker_that_dies_begin_again_on_another(cluster: DaskCluster,
 
 
 @pytest.mark.slow
+@pytest.mark.further_case
 def test_without_any_worker_left_the_comparison_ends_with_what_there_is(
     cluster: DaskCluster, tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
@@ -88,6 +90,7 @@ def test_without_any_worker_left_the_comparison_ends_with_what_there_is(
 
 
 @pytest.mark.slow
+@pytest.mark.further_case
 def test_a_result_that_dies_with_its_worker_is_not_waited_for(
     cluster: DaskCluster, tmp_path: Path, monkeypatch: pytest.MonkeyPatch, caplog: pytest.LogCaptureFixture
 ) -> None:

@@ -243,6 +243,7 @@ def crowd(tmp_path_factory):
 @pytest.mark.slow
 @pytest.mark.parametrize("width", [WIDE, NARROW])
 @pytest.mark.parametrize("which", ["shop", "crowd"])
+@pytest.mark.further_case
 def test_no_table_is_clipped(browser, request, which, width):
     with opened(browser, request.getfixturevalue(which), width=width) as watched:
         assert watched.page.evaluate(CLIPPED) == []

@@ -160,6 +160,7 @@ def test_the_packing_profile_that_is_simulated_is_the_one_that_is_written(tmp_pa
 
 
 @pytest.mark.slow
+@pytest.mark.further_case
 def test_a_dump_with_all_that_real_clusters_have_is_tuned_where_it_can_be(tmp_path):
     dump = eks()
     for each in dump.items:

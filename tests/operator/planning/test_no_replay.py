@@ -133,6 +133,7 @@ def test_without_the_option_that_answer_comes_first_on_standard_error():
     assert json.loads(result.stdout)["scope"]["isReplayed"]
 
 
+@pytest.mark.further_case
 def test_quick_advice_after_a_short_wait_is_printed_once_and_names_the_command_that_merges_it():
     result = invoke("tune", "--example", "--quick", "--only", "bookshop/search", "--margin", "20%")
     assert "so far: this advice" not in result.stderr
