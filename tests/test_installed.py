@@ -132,6 +132,7 @@ def test_the_guide_to_simulations_prints_what_it_says(installed, repository, tmp
 
 
 @pytest.mark.slow
+@pytest.mark.further_case
 def test_pip_builds_it_from_a_git_url(repository, tmp_path):
     """The wheel must not need a file that is not committed."""
     if not (repository / ".git").exists():

@@ -10,7 +10,7 @@ from gitops.definitions import resources, wait_established
 from gitops.helm import CHART, REPOSITORY, HelmError, helm
 from integration.pod_cluster import pod_cluster
 
-pytestmark = [pytest.mark.rig, pytest.mark.slow, pytest.mark.further_case]
+pytestmark = [pytest.mark.rig, pytest.mark.slow]
 
 OURS = ("--all-namespaces", "--selector=app.kubernetes.io/part-of=stowplan", "--output=name")
 KINDS = "clusterroles,clusterrolebindings,roles,rolebindings,serviceaccounts,services,deployments,flowschemas"
@@ -80,6 +80,7 @@ def test_takeover_upgrade_rollback_and_uninstall(rig, tmp_path):
         assert kubectl("get", "crd", "--output=name") == ""
 
 
+@pytest.mark.further_case
 def test_the_review_comes_with_its_crd_and_a_wrong_price_book_stops_no_worker(rig, tmp_path):
     """Helm refuses an object whose CRD the same release brings, so at first the review is a hook."""
     with pod_cluster(rig, None, tmp_path) as cluster:

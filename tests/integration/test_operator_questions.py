@@ -129,6 +129,7 @@ def without_ages(table):
     return words_of(re.sub(r"\b(\d+[ms])+\b", "", table))
 
 
+@pytest.mark.further_case
 def test_without_a_change_it_reviews_the_cluster_as_plan_does(site, tmp_path):
     sure(site.api.create(simulation("nightly", {"duration": "20m", "run": {"live": {}}})))
     status = settled(site.api, site.operator, "nightly")

@@ -206,6 +206,7 @@ def test_a_harmful_change_keeps_its_answer_and_its_undo_once_it_is_applied(site)
     assert fetch(site, "limit") == patches_in(site.folder / "plan")
 
 
+@pytest.mark.further_case
 def test_a_price_in_the_spec_reaches_the_backtest(site):
     site.book.write_text("")
     spec = {"duration": "10m", "seeds": 1, "run": {"live": {}}, "instanceTypes": [{"name": "size-4", "price": "0.50"}]}

@@ -27,6 +27,7 @@ PODS: Final = 1000
 """Of each scheduler."""
 
 
+@pytest.mark.further_case
 def test_2000_pods_of_two_schedulers_fit_on_the_nodes(rig: Path, kwok: Path, tmp_path: Path) -> None:
     """16 cores for each of 50 nodes; 2,000 pods ask for 0.3 cores on average: three quarters of all there is."""
     with (

@@ -88,6 +88,7 @@ def is_measured(bench):
     return metrics[0].get("resource", {}).get("current", {}).get("averageUtilization") in {169, 170}
 
 
+@pytest.mark.further_case
 def test_a_profile_an_hpa_and_a_pool_do_what_was_planned(rig, kwok, metrics_server, repository, tmp_path):
     certificates = make_certificates(tmp_path / "certificates")
     flags = {API_SERVER: aggregation(certificates), CONTROLLER_MANAGER: ("--horizontal-pod-autoscaler-sync-period=2s",)}

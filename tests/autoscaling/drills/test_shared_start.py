@@ -54,6 +54,7 @@ def test_every_file_is_the_same_with_and_without_fork(tmp_path, monkeypatch, sup
 
 
 @pytest.mark.slow
+@pytest.mark.further_case
 def test_every_file_is_the_same_on_dask(tmp_path, monkeypatch):
     distributed = pytest.importorskip("distributed")
     source = busy(Cluster(2, ["on-demand"])).write(tmp_path)

@@ -98,6 +98,7 @@ def made_up(tmp_path, repository):
 
 
 @pytest.mark.slow
+@pytest.mark.further_case
 def test_a_new_kind_and_cloud_get_through_snapshot_set_and_patch(made_up, tmp_path):
     said = made_up("plan", "--seeds=1", "--set=fl/web:cpu=400m", "--set=nodepool/work:max=3")
     assert "Flock shop/web requests.cpu" in said

@@ -18,17 +18,20 @@ def test_the_advised_drill_is_of_the_planned_cluster_with_details_too(tmp_path):
     assert "generated.stowplan" in text
 
 
+@pytest.mark.further_case
 def test_an_alternative_that_never_took_effect_says_so(tmp_path):
     text = planned(tmp_path, "--set=hpa/storefront:max=8,60")
     assert "60: The change never took effect." in text
     assert "8: The change never took effect." not in text
 
 
+@pytest.mark.further_case
 def test_a_maximum_that_was_tried_only_below_the_peak_is_no_fix(tmp_path):
     text = planned(tmp_path, "--set=hpa/storefront:max=8", "--set=deploy/storefront:cpu=500m")
     assert "Try Raise maxReplicas from 8" in text
 
 
+@pytest.mark.further_case
 def test_a_long_outage_leads_the_headline(tmp_path):
     text = planned(tmp_path, "--set=deploy/search:memoryLimit=64Mi", "--set=deploy/search:memory=64Mi")
     assert text.startswith("Harm: Deployment bookshop/search would be down")

@@ -80,6 +80,7 @@ def test_the_results_are_an_ordinary_comparison_and_too_small_a_budget_leaves_no
 
 
 @pytest.mark.slow
+@pytest.mark.further_case
 def test_ctrl_c_keeps_the_confirmed_advice(source, tmp_path):
     arguments = ("-f", source, "--trials", "0", "--seeds", "12", "--jobs", "1", "--no-report", "-o", "json")
     with python_piped(CLI, "tune", *arguments) as process:

@@ -51,6 +51,7 @@ def test_the_undo_tells_the_saving_under_the_later_load(answer):
     assert "saving that was predicted: 140 USD (50%)" in later
 
 
+@pytest.mark.further_case
 def test_a_second_replica_in_another_zone_costs_a_node(answer):
     cluster = shop(3, 1, "3", disruption={"consolidateAfter": "20m"})
     assert " passes with that" in answer(DRILL, cluster)
@@ -65,6 +66,7 @@ def test_a_drill_says_if_its_recovery_needs_a_new_node(answer, replicas, conditi
     assert text.startswith(f"The cluster survives the loss of any one node{condition}.")
 
 
+@pytest.mark.further_case
 def test_the_nodes_that_a_drill_adds_cost_what_the_others_do(answer):
     cluster = Cluster().deployment("web", 6, "1500m")
     assert "add 3 nodes" in answer(DRILL, cluster).lower()

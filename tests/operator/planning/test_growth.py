@@ -67,6 +67,7 @@ def test_the_headline_names_each_harmful_alternative(write):
     assert "No harm found at 600m." in text.partition("Change")[0]
 
 
+@pytest.mark.further_case
 def test_the_first_limit_is_one_that_does_harm(tmp_path):
     """The example's worker is at its maximum for longer than the storefront, and its messages are still in time."""
     options = "plan --example --set deploy/*/*:load=2x --seeds 1 -j1 --no-report -q --results"
