@@ -73,3 +73,16 @@ def test_the_running_jobs_that_keda_would_delete_are_named(write, new, active, i
     outcome = proposed(write([scaled_job(), running], [scaled_job()], [new])).outcome
     reasons = " ".join(why for effect in outcome.side_effects for why in effect.ruling.why)
     assert ("convert-a" in reasons, "gradual" in reasons, outcome.word != "No harm found") == (is_deleted,) * 3
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize(("limit", "is_harm"), [("8", True), ("40", False)])
+def test_the_limit_that_delays_a_job_is_named_although_its_pods_run_in_the_end(tmp_path, limit, is_harm):
+    wide = job("import", cpu="3")
+    wide["metadata"] |= {"namespace": "shop", "annotations": {"stowplan.io/run-time": "3m"}}
+    wide["spec"] |= {"parallelism": 4, "completions": 4}
+    (tmp_path / "job.json").write_text(json.dumps(wide))
+    cluster = Cluster(1, ["on-demand"], limits={"cpu": limit}).deployment("web", 1, cpu="2")
+    text = priced_clusters.plan(tmp_path, cluster, "-q", "-f", tmp_path / "job.json")
+    assert text.startswith("Harm") == is_harm
+    assert (f"has reached the limit of cpu {limit} of NodePool default" in text) == is_harm

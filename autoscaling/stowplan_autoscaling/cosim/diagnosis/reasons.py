@@ -13,6 +13,7 @@ from msgspec.structs import replace
 
 from stowplan_autoscaling.cluster.objects.batch import COMPLETE, Job, finished_condition
 from stowplan_autoscaling.cosim.observers.pods import PENDING, READY, STARTING, PodLife
+from stowplan_autoscaling.inputs.keys import JOBS, Key
 from stowplan_autoscaling.keda.objects import PAUSE, PAUSE_REPLICAS, PAUSE_SCALE_OUT, is_set
 from stowplan_autoscaling.kernel import nanoseconds
 from stowplan_autoscaling.loading.dumps.rebuilding import replicas_of
@@ -131,6 +132,8 @@ class Reasons:
         for name, workload in workloads.items():
             if (delay := workload.waiting.split.get("image", 0.0)) >= 2 * _SLOW and (name, "image-pull") not in told:
                 result.append(finding("slow-image-pull", [name], delay=delay))
+            if Key.parse(name).kind in JOBS and (name, "pool-limit") not in told:
+                result += self._waits_at_limit(workload)
         for name, preemptions in self._clues.preempted.items():
             if (name, "preempted") in told:
                 first = preemptions[0]
@@ -141,6 +144,15 @@ class Reasons:
             by, said = (self._forced[0][1][key] for key in ("by", "said"))
             result.append(finding("pods-force-deleted", objects, pods=len(self._forced), by=by, said=said))
         return [*map(self._with_negative_priority, result), *self._resets, *self._unbudgeted()]
+
+    def _waits_at_limit(self, workload: WorkloadReport) -> Iterator[Finding]:
+        """Yield a finding if a pool's limit delayed the pods of a Job, even if all of them ran in the end."""
+        if workload.waiting.split.get("supply", 0.0) < _SLOW:
+            return
+        evidence = self._why_pending(workload.workload)
+        if evidence.get("reason") == "pool-limit":
+            found = finding("jobs-waited-at-limit", [workload.workload], longest=workload.waiting.ready.maximum)
+            yield merged([replace(found, evidence={**found.evidence, **evidence})])
 
     def _with_negative_priority(self, found: Finding) -> Finding:
         """Return a finding with the priority of its workload, if that is negative and its pods were preempted."""

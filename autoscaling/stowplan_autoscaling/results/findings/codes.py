@@ -89,6 +89,13 @@ CODES: Final[Mapping[str, Code]] = {
         traits=Trait.LACKS_NODE | Trait.LIMITS_GROWTH | Trait.NORMAL_FOR_PLACEHOLDERS,
         fault=faults.NO_NODE,
     ),
+    "jobs-waited-at-limit": Code(
+        when="Pods of Jobs waited a minute or more on average for a node, because a pool was at its limit.",
+        title="pods of {object} waited up to {longest:duration} to start",
+        predicted_title="pods of {object} would wait for a node",
+        traits=Trait.WAITED | Trait.EXPLAINS_HARM,
+        fault=faults.NO_NODE,
+    ),
     "gang-waited": Code(
         when="A PodGroup had Pending pods and fewer than minMember bound ones for five minutes or more at a stretch.",
         title="{object} waited up to {longest:duration} for its minMember pods",
