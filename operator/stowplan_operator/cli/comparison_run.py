@@ -54,6 +54,7 @@ class Showing:
     """The options that name the cluster and its history. Only the terminal shows them, as pages are shared."""
     price_options: Sequence[str] = ()
     """Those of them that name files which a recording does not hold."""
+    is_quick: bool = False
     change_files: Sequence[str] | None = None
     """The options that name the files of the change, or None if a suggested command cannot repeat the change."""
     sets: Sequence[str] = ()
@@ -223,7 +224,7 @@ class _Terminal(Listener):
         self._say_once(f"wrote the undo to {folder}")
 
     def needs_scheduler_name(self, arguments: Sequence[str]) -> None:
-        command = shlex.join(["stowplan", "plan", *self.showing.input_options, *arguments])
+        command = shlex.join(["stowplan", "plan", *_plan_options(self.showing), *arguments])
         self._say_once(f"to plan schedulerName in place of the label, run: {command}")
 
     @contextmanager
@@ -416,15 +417,20 @@ def _listed(report: ComparisonReport, showing: Showing) -> set[str]:
     return {item for block in blocks if isinstance(block, Listing) for item in block.items}
 
 
+def _plan_options(showing: Showing) -> Sequence[str]:
+    """Return the options that a suggested `stowplan plan` repeats."""
+    return [*showing.input_options, "--quick"] if showing.is_quick else showing.input_options
+
+
 def _asked(showing: Showing, root: str) -> Asked:
     """Return what the commands of an answer must repeat."""
     from stowplan_autoscaling.experiment.wording.repeating import Asked, GivenChange
 
     change = None if showing.change_files is None else GivenChange(showing.change_files, showing.sets)
-    asked = Asked(showing.input_options, change, showing.files, showing.undo)
-    if "--example" in asked.options:
+    asked = Asked(_plan_options(showing), change, showing.files, showing.undo, drill_options=showing.input_options)
+    if "--example" in showing.input_options:
         # `drill --example` is another cluster.
-        others = [option for option in asked.options if option != "--example"]
+        others = [option for option in showing.input_options if option != "--example"]
         asked = replace(asked, drill_options=["--snapshot", str(example_directory() / RECORDING), *others])
     if showing.has_patches:
         from .written_patches import written_patches
@@ -441,7 +447,7 @@ def _show(report: ComparisonReport, showing: Showing, root: str, page: str) -> N
 
         if showing.details:
             asked = _asked(showing, root)
-            print_comparison(report, sys.stdout, root, page, options=showing.input_options, asked=asked)
+            print_comparison(report, sys.stdout, root, page, options=asked.options, asked=asked)
         else:
             paths = {"map" if report.nodes else "report": page} if page else {"results": root}
             _print_screen(report, showing, root, sys.stdout, paths)
@@ -464,7 +470,8 @@ def _print_screen(report: ComparisonReport, showing: Showing, root: str, file: I
         from stowplan_autoscaling.experiment.fixes.patches import fix_patches
 
         patches = fix_patches(report, root)
-    answer = answer_of(report, options=showing.input_options, patches=patches, asked=_asked(showing, root))
+    asked = _asked(showing, root)
+    answer = answer_of(report, options=asked.options, patches=patches, asked=asked)
     print_answer(answer, file, paths)
 
 

@@ -62,6 +62,7 @@ def run_plan(options: Mapping[str, Any]) -> int:
         with_report=not options["no_report"],
         input_options=options.get("input_options", ()),
         price_options=price_options,
+        is_quick=options["quick"],
         files=()
         if options.get("example")
         else [path for path in (*question.proposal.files, *question.proposal.patches) if path != STDIN],

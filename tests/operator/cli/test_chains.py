@@ -36,7 +36,7 @@ def followed(command):
 def test_the_drill_that_plan_asks_for_does_not_lead_back_to_plan():
     Cluster().deployment("web", 3).write(Path())
     budget = stored("PodDisruptionBudget", "web", {"selector": {"matchLabels": {"app": "web"}}, "maxUnavailable": 1})
-    plan, drill = followed(f"stowplan plan {SNAPSHOT} -f {file_of('budget.json', budget)}")
+    plan, drill = followed(f"stowplan plan {SNAPSHOT} --quick -f {file_of('budget.json', budget)}")
     assert "If that finds no harm, apply it." in plan
     assert "Next: apply it." in drill
 
@@ -99,3 +99,9 @@ def test_a_fix_that_uncovers_another_blocker_has_not_failed():
     [answer] = followed(f"stowplan drill upgrade {SNAPSHOT}")
     assert "Try Remove minAvailable" in answer
     assert "blocked by Job shop/etl" in answer
+
+
+def test_a_quick_question_leads_to_a_quick_one():
+    Cluster().deployment("web", 3).hpa("web", 3, "340m", 9).write(Path())
+    harmed, *_ = followed(f"stowplan plan {SNAPSHOT} --quick --set hpa/web:max=2")
+    assert "--quick" in harmed.partition("Next:")[2]

@@ -49,7 +49,9 @@ def test_the_example_goes_from_its_price_to_its_first_limit(tmp_path):
     grown = plan(tmp_path, "--set", "load=3x").stdout
     assert "maxReplicas (10)" in grown
     assert "shop/web is assumed" in grown
-    assert "The real load of shop/web is unknown" in plan(tmp_path, "--set", "hpa/web:target=90").stdout
+    fewer = " ".join(plan(tmp_path, "--set", "hpa/web:target=90", "--fail-on=harm,not-evaluated").stdout.split())
+    assert fewer.startswith("Caution: Deployment shop/web would have fewer replicas, and the real load is unknown.")
+    assert "Next: plan it on the cluster that runs these manifests" in fewer
     refused = invoke("tune", "-f", tmp_path / "simulation.yaml", "--results", tmp_path / "tuned", code=2)
     assert "no evidence" in refused.output
 
@@ -74,3 +76,10 @@ def test_a_gate_reads_the_price_of_one_more_idle_replica(tmp_path, limit, rise):
     """Six replicas cost 280 USD, and the minimum is three."""
     result = plan(tmp_path, "--set", "hpa/web:min=4", "--max-cost-increase", limit, code=3)
     assert f"costs {rise} more by its requests at minReplicas" in result.stderr
+
+
+@pytest.mark.slow
+def test_a_scoring_that_gains_nothing_is_not_to_be_applied(tmp_path):
+    answer = " ".join(plan(tmp_path, "--set", "scheduler/default:scoring=MostAllocated").stdout.split())
+    assert "so replicas still spread" in answer
+    assert "Next: keep the cluster as it is, unless" in answer

@@ -60,8 +60,6 @@ def _general(plan: Plan, bands: Bands, *, is_estimate: bool) -> Iterator[Note]:
     placeholders = {name for each in plan.loaded.values() for name in placeholders_of(each)}
     if shrunk := _shrunk_without_load(plan, bands, placeholders):
         no_load = f"no load is modelled for {some_of(shrunk)}, so fewer replicas show no harm"
-        if spec.assumed_load:
-            no_load = f"the real load of {some_of(shrunk)} is unknown, so fewer replicas may be too few"
         yield note(
             "no-load", no_load, remedy=field_advice("add it to spec.demand"), is_decisive=spec.has_manifests_alone
         )
@@ -131,7 +129,6 @@ def _unpaid_savings(plan: Plan, bands: Bands) -> Iterator[Note]:
 def _shrunk_without_load(plan: Plan, bands: Bands, placeholders: set[str]) -> list[str]:
     """Workloads that a candidate runs with fewer replicas, and that no demand would show to be too few."""
     targets = {str(entry.target) for entry in plan.first.spec.demand if entry.target is not None}
-    targets.difference_update(plan.first.spec.assumed_load)
     known = {Key.parse(name).path for name in targets | placeholders}
     found = []
     for metric, before in bands[plan.baseline].items():

@@ -23,6 +23,7 @@ from .stated_cost import gated_rises, stated_cost
 from .subject import Subject
 
 POOR_BACKTEST: Final = 0.1
+_FEWER: Final = 0.95
 _UNJUDGED: Final = frozenset({"no results", "unknown", "not evaluated"})
 
 
@@ -88,6 +89,16 @@ def _cautions(subject: Subject, side_effects: Sequence[SideEffectReport]) -> Ite
         yield "poor-replay"
     if no_effect(subject) is not None:
         yield "no-effect"
+    if shrunk_at_assumed_load(subject):
+        yield "assumed-load"
+
+
+def shrunk_at_assumed_load(subject: Subject) -> list[str]:
+    """Return the workloads that have fewer replicas in runs whose load is assumed, and so cannot show a shortage."""
+    if not any(note.code == "assumed-load" for note in subject.report.notes):
+        return []
+    effects = subject.candidate.workloads
+    return [effect.workload for effect in effects if 0 < effect.after.replicas < _FEWER * effect.before.replicas]
 
 
 def _gated_statuses(subject: Subject, rank: Rank) -> Iterator[str]:

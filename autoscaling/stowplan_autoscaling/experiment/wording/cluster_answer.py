@@ -163,7 +163,9 @@ def _finding_blocks(
         shown = finding_card(found, edit_command(found, options, patches), seeds=len(report.seeds))
         if found.code == IDLE_REQUESTS:
             selection = [word for name in report.only for word in ("--only", name)]
-            return replace(shown, command=f"{shown.command} {shlex.join([*options, *selection])}".rstrip())
+            # The command of this finding has --quick already.
+            inputs = [option for option in options if option != "--quick"]
+            return replace(shown, command=f"{shown.command} {shlex.join([*inputs, *selection])}".rstrip())
         return shown
 
     if not findings:

@@ -8,9 +8,8 @@ from dataclasses import replace
 from typing import Final, NamedTuple
 
 from stowplan_autoscaling.experiment.comparison import ComparisonReport
-from stowplan_autoscaling.experiment.judging.stated_cost import (
-    deciding_releases,
-)
+from stowplan_autoscaling.experiment.judging.candidate_outcome import shrunk_at_assumed_load
+from stowplan_autoscaling.experiment.judging.stated_cost import deciding_releases
 from stowplan_autoscaling.experiment.judging.subject import Subject
 from stowplan_autoscaling.inputs.keys import Key
 from stowplan_autoscaling.inputs.replica_bounds import SCALER_GROUPS
@@ -31,6 +30,7 @@ from .small_changes import awaits_cost
 from .verdict import Outcome, Verdict, outcome_of, stated_change
 
 _ENOUGH_SEEDS: Final = 8
+_NO_GAIN: Final = "keep the cluster as it is, unless you want the change for another reason than its cost"
 
 
 class Correction(NamedTuple):
@@ -108,7 +108,9 @@ def _remedy(report: ComparisonReport, gap: GapReport, asked: Asked) -> tuple[str
 
 
 def _drill(step: str, name: str, asked: Asked) -> tuple[str, str]:
-    command = replace(asked, options=asked.drill_options or asked.options).command("drill", name)
+    if asked.drill_options is not None:
+        asked = replace(asked, options=asked.drill_options)
+    command = asked.command("drill", name)
     if not command:
         step += f" with `stowplan drill {name}`"
     return f"{step}. If that finds no harm, apply it", command
@@ -127,6 +129,15 @@ def _only_lowers_requests(diff: Sequence[ObjectChange]) -> bool:
     return all(change.action == "changed" for change in diff)
 
 
+def _is_scoring_without_gain(subject: Subject, diff: Sequence[ObjectChange]) -> bool:
+    """Return whether a change only edits the scoring of schedulers, and its runs show nothing that gets better."""
+    outcomes = {found.outcome for found in subject.report.differences if found.candidate == subject.candidate.name}
+    if not outcomes or "better" in outcomes or subject.fixed() or subject.candidate.after_releases:
+        return False
+    paths = [field.path for change in diff for field in change.fields]
+    return bool(paths) and all("scoringStrategy" in path for path in paths)
+
+
 def _to_apply(subject: Subject, asked: Asked, *, is_alone: bool) -> tuple[str, str]:
     report, name = subject.report, subject.candidate.name
     if report.review is not None and not report.seeds and not report.review.diff_of(name):
@@ -135,6 +146,8 @@ def _to_apply(subject: Subject, asked: Asked, *, is_alone: bool) -> tuple[str, s
         if any(found.trial == "fixed" for found in subject.remaining()):
             return 'add the fix under "Still a problem" to the change, and plan again', ""
         return _drill(test.step, test.drill, asked) if test.drill else (test.step, "")
+    if shrunk_at_assumed_load(subject):
+        return "plan it on the cluster that runs these manifests, whose history has the real load", ""
     if is_alone and moves_to_spot(subject):
         return _drill("rehearse an interruption of the spot nodes", "spot", asked)
     diff = report.review.diff_of(name) if report.review else ()
@@ -154,7 +167,15 @@ def _to_apply(subject: Subject, asked: Asked, *, is_alone: bool) -> tuple[str, s
         if releases.obstacle == "too-many-pods" and len(report.seeds) < 4:
             return "plan again with --seeds 4, to learn what the profile saves", asked.command("plan", "--seeds", "4")
         if not releases.obstacle:
-            return "keep the cluster as it is, unless you want the change for another reason than its cost", ""
+            return _NO_GAIN, ""
+    if _is_scoring_without_gain(subject, diff) and not is_undo:
+        return _NO_GAIN, ""
+    return _how_to_apply(subject, diff, asked, is_alone=is_alone)
+
+
+def _how_to_apply(subject: Subject, diff: Sequence[ObjectChange], asked: Asked, *, is_alone: bool) -> tuple[str, str]:
+    report, name = subject.report, subject.candidate.name
+    patches = asked.patches.get(name)
     start = "if you accept all effects above, apply" if outcome_of(subject) is Outcome.CAUTION else "apply"
     notes = (note for note in report.notes if name in note.candidates or not note.candidates)
     if patches is not None and any(note.code == "owner" for note in notes):

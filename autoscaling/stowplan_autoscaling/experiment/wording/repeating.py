@@ -45,7 +45,7 @@ class Asked:
     files: Sequence[str] = ()
     undo: str = ""
     patches: Mapping[str, WrittenPatches] = field(default_factory=dict)
-    drill_options: Sequence[str] = ()
+    drill_options: Sequence[str] | None = None
     """These name the same cluster for `drill`, if `options` do not."""
 
     def command(self, *words: str) -> str:

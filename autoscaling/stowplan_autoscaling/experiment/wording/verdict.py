@@ -14,7 +14,7 @@ from stowplan_autoscaling.experiment.comparison import (
     Difference,
     StatedCost,
 )
-from stowplan_autoscaling.experiment.judging.candidate_outcome import candidate_outcome
+from stowplan_autoscaling.experiment.judging.candidate_outcome import candidate_outcome, shrunk_at_assumed_load
 from stowplan_autoscaling.experiment.judging.case import LEAST_SAVING
 from stowplan_autoscaling.experiment.judging.later_cost import later_cost
 from stowplan_autoscaling.experiment.judging.outcomes import HARMS
@@ -229,6 +229,8 @@ def _worst_caution(subject: Subject) -> str:
         return next(effect.clause for effect in side_effects(subject) if effect.lasts)
     if worst == "poor-replay":
         return parts.far_off(subject.report.backtest)
+    if worst == "assumed-load":
+        return f"{named(shrunk_at_assumed_load(subject))} would have fewer replicas, and the real load is unknown"
     return _untested(subject)
 
 
