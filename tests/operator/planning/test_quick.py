@@ -173,6 +173,15 @@ def test_a_small_run_declines_only_where_it_cannot_know(plan, shape, options, re
 
 
 @pytest.mark.slow
+def test_among_many_nodes_a_price_of_under_half_a_node_needs_no_whole_run(plan):
+    """Among the 14 nodes of "small pods", the same edit does need one."""
+    result, comparison = plan("--quick", "--set=deploy/app-010:cpu=-15%", "--no-report", shape="sixty nodes")
+    assert not comparison["scope"]["isWholeCluster"]
+    assert -140 < added_cost(comparison) < 0
+    assert "may add or remove no node" in on_one_line(result.stdout)
+
+
+@pytest.mark.slow
 def test_harm_outside_a_fluid_pool_fails_the_gate_without_a_price(plan):
     lower = "--set=deploy/app-010:memory@app=10Mi", "--set=deploy/app-010:memoryLimit@app=10Mi"
     result, comparison = plan("--quick", *lower, "--fail-on=harm", "--details", shape="tight packing", code=3)
