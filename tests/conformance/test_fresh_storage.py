@@ -11,6 +11,7 @@ import pytest
 
 from conformance import gen_devices, gen_storage
 from support.recorded import comparer
+from support.sweeps import sampled
 
 SEED = int(os.environ.get("STOWPLAN_SEED") or 20_261)
 
@@ -21,10 +22,10 @@ SEED = int(os.environ.get("STOWPLAN_SEED") or 20_261)
 @pytest.mark.parametrize(
     ("maker", "mode", "count"),
     [
-        (gen_storage, "evaluate", 200),
-        (gen_storage, "run", 100),
-        (gen_devices, "evaluate", 150),
-        (gen_devices, "run", 40),
+        (gen_storage, "evaluate", sampled(200)),
+        (gen_storage, "run", sampled(100)),
+        (gen_devices, "evaluate", sampled(150)),
+        (gen_devices, "run", sampled(40)),
     ],
     ids=["storage-evaluate", "storage-run", "devices-evaluate", "devices-run"],
 )
