@@ -87,6 +87,21 @@ def test_one_unshared_disk_allows_no_second_replica(tmp_path, mode, singleton):
     assert load_simulation(cluster.write(tmp_path)).needs[WEB].singleton == singleton
 
 
+def test_a_disk_that_stays_on_the_lost_node_is_no_slow_start(drills):
+    cluster = Cluster().deployment("web", 1, volumes=[{"name": "data", "persistentVolumeClaim": {"claimName": "data"}}])
+    disk = {"accessModes": ["ReadWriteOnce"], "capacity": {"storage": "1Gi"}}
+    disk |= {
+        "csi": {"driver": "disk.example.com", "volumeHandle": "data"},
+        "claimRef": {"namespace": "shop", "name": "data"},
+    }
+    claim = {"accessModes": ["ReadWriteOnce"], "resources": {"requests": {"storage": "1Gi"}}, "volumeName": "data"}
+    cluster.add(
+        stored("PersistentVolume", "data", disk, namespace="", status={"phase": "Bound"}) | {"apiVersion": "v1"}
+    )
+    cluster.add(stored("PersistentVolumeClaim", "data", claim, status={"phase": "Bound"}) | {"apiVersion": "v1"})
+    assert [found.cause for result in drills(cluster, "zone") for found in result.findings] == ["volume-attached"]
+
+
 @pytest.mark.parametrize(("replicas", "stated", "status"), [(2, "2", "degraded"), (1, "0", "passed")])
 def test_the_annotation_overrides_the_number(drills, replicas, stated, status):
     (found,) = drills(Cluster().deployment("web", replicas, annotations={MIN_READY: stated}), "upgrade")

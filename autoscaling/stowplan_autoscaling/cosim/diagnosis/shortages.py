@@ -53,11 +53,16 @@ class Shortages:
             return preemption_of(assembly, name) or self.of_pending(pending)
         if starting := next((life for life in lives if life.state == STARTING), None):
             warning = clues.warnings.get(f"Pod {starting.key}")
+            if warning and warning.reason == "FailedAttachVolume" and self._has_pod_on_lost_node(lives):
+                return "volume-attached", ""
             return "pod-ips" if warning and warning.reason == "FailedCreatePodSandBox" else "pod-start-up", ""
         workload = assembly.book.workloads[name]
         if workload.active < (workload.replicas or 0) and (refusal := clues.refusal_of(name)):
             return "quota" if self._now().why_refused(name).get("reason") == "quota" else "not-created", refusal
         return _why_overloaded(assembly, name, workload.replicas or 0)
+
+    def _has_pod_on_lost_node(self, lives: Sequence[PodLife]) -> bool:
+        return any(life.node and not self._assembly.faults.is_alive(life.node) for life in lives)
 
     def of_pending(self, life: PodLife) -> tuple[str, str]:
         """Return the cause that keeps a pod Pending, and its detail."""

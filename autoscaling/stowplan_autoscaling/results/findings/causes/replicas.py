@@ -285,6 +285,10 @@ SHORTAGES: Final = {
         _OUT_OF_SERVICE,
         traits=Trait.OWN_DESIGN | Trait.UNTIL_EVICTED,
     ),
+    "volume-attached": Cause(
+        "its volume is still attached to the node of the old pod",
+        "have dead nodes tainted node.kubernetes.io/out-of-service, which detaches their volumes",
+    ),
     "no-controller": Cause("no controller recreates them", GIVE_CONTROLLER),
 }
 
