@@ -6,7 +6,20 @@ import re
 from collections.abc import Sequence
 from typing import Final
 
-from .blocks import AS_BLOCKS, Answer, Block, Cell, Column, FindingList, Listing, Paragraph, Section, Table, size_of
+from .blocks import (
+    AS_BLOCKS,
+    Answer,
+    Block,
+    Cell,
+    Column,
+    FindingList,
+    LabelledLine,
+    Listing,
+    Paragraph,
+    Section,
+    Table,
+    size_of,
+)
 from .one_line import one_line
 
 _LONGEST: Final = 1000
@@ -71,12 +84,18 @@ def _body(block: Section, most: int) -> str:
     return _table(block, most) if isinstance(block, Table) else _list(block, most)
 
 
+def _item(line: LabelledLine) -> str:
+    if not line.label:
+        return f"- {escaped(line.text)}"
+    return f"- **{escaped(line.label)}:** {escaped(line.text)}"
+
+
 def _findings(block: FindingList, most: int) -> str:
     parts = []
     for number, card in enumerate(block.findings[:most], block.first_number):
         amount = f" ({escaped(card.amount)})" if card.amount else ""
         parts.append(f"**{number}\\. {escaped(card.title)}**{amount}")
-        lines = [f"- **{escaped(line.label)}:** {escaped(line.text)}" for line in card.public_lines]
+        lines = [_item(line) for line in card.public_lines]
         if card.command:
             # Nothing within a line can end an indented code block.
             lines.append(f"\n      {one_line(card.command)}")

@@ -105,3 +105,22 @@ def test_a_quick_question_leads_to_a_quick_one():
     Cluster().deployment("web", 3).hpa("web", 3, "340m", 9).write(Path())
     harmed, *_ = followed(f"stowplan plan {SNAPSHOT} --quick --set hpa/web:max=2")
     assert "--quick" in harmed.partition("Next:")[2]
+
+
+def plan_new_hpa(api_version, kind, code):
+    Cluster().deployment("web", 3).write(Path())
+    target = {"apiVersion": api_version, "kind": kind, "name": "web"}
+    hpa = file_of("hpa.json", stored("HorizontalPodAutoscaler", "web", {"scaleTargetRef": target, "maxReplicas": 6}))
+    options = "--seeds=1", "--no-report", "--fail-on=not-evaluated"
+    return " ".join(invoke("plan", *SNAPSHOT.split(), "-f", hpa, *options, code=code).output.split())
+
+
+def test_a_new_hpa_for_a_custom_resource_is_not_evaluated_and_a_misspelt_kind_is_a_mistake():
+    assert "only its operator knows" in plan_new_hpa("monitoring.coreos.com/v1", "Prometheus", code=3)
+    assert "must be one of Deployment" in plan_new_hpa("apps/v1", "Deploymnet", code=2)
+
+
+def test_advice_that_was_not_tried_has_no_empty_label_in_markdown():
+    Cluster().stateful_set("db", [0]).write(Path())
+    comment = invoke("drill", "node", *SNAPSHOT.split(), "--no-report", "-o", "markdown").stdout
+    assert "\n- This may help, but was not simulated" in comment

@@ -167,6 +167,9 @@ class Freezer:
                 advice = "to try its settings, write a Simulation with a worker demand for it"
             elif is_real_cluster and isinstance(error, MissingMetricError):
                 problem = f"the metric of {error.field} has no history"
+            elif is_real_cluster and live is None and _scales_custom_resource(scaler):
+                problem = f"only its operator knows how {name} is scaled"
+                advice = "try this autoscaler on a test cluster"
             elif not scaler.dumped or (is_changed and live is not None and self._works(live)):
                 # Freezing what the baseline scales would flatter the candidate.
                 raise
@@ -318,6 +321,12 @@ class Freezer:
 def is_kept(pod: Manifest) -> bool:
     """Whether it is a frozen pod that no controller of the run would replace, or a frozen Job."""
     return KEPT in at(pod.value, "metadata", "annotations")
+
+
+def _scales_custom_resource(scaler: Manifest) -> bool:
+    """Return whether an autoscaler's target is defined by a CRD, whose API group must contain a dot."""
+    target = at(scaler.value, "spec", "scaleTargetRef")
+    return "." in str(target.get("apiVersion")) and Key.parse(target_of(scaler)).kind not in REPLICATED
 
 
 def _is_of_replication_controller(pod: Manifest) -> bool:
