@@ -14,6 +14,7 @@ import tempfile
 from copy import deepcopy
 from dataclasses import dataclass, field
 from pathlib import Path
+from unittest.mock import patch
 
 import numpy as np
 
@@ -166,7 +167,9 @@ def ask(case, folder, *, only_shortcuts=False):
     if not truth.is_agreed and (is_shortcut or not only_shortcuts):
         while len(larger.seeds) < _SEEDS:
             larger = larger.with_another_seed()
-        truth = Truth(compare(larger, root, InProcess()), root)
+        # The truth reads only the untouched cluster and the change, so its further seeds need no control.
+        with patch("stowplan_autoscaling.experiment.control_runs.restarts_between", return_value=None):
+            truth = Truth(compare(larger, root, InProcess()), root)
     result.figures.append(f"{'harm' if truth.is_harm else 'no harm'}, nodes {truth.low:+.0f} to {truth.high:+.0f}")
     # Two whole runs are checked for their price. About harm, `plan` would add the seeds that it needs.
     _check(result, truth, "whole", whole, lambda gate: whole if gate.limit else None)
