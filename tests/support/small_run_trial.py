@@ -182,7 +182,9 @@ def _check(result, truth, scope, report, answer_under):
     """Add the faults and the needless blocks of one scope to a result."""
     for cost in (found for found in report.differences if found.metric == "costPerMonth"):
         result.figures.append(f"{scope} {cost.median:+.0f} by {report.candidates[1].priced_by}")
-        if cost.outcome == "better" and cost.median < -_SAME_COST and truth.low > _LEAST_SAVED * cost.median:
+        # The headline of such a candidate says "May save".
+        is_claimed = cost.outcome == "better" and not report.candidates[1].may_free_no_node
+        if is_claimed and cost.median < -_SAME_COST and truth.low > _LEAST_SAVED * cost.median:
             result.faults.append(f"{scope} claims a saving")
     for name, gate in truth.failed_gates().items():
         if (answer := answer_under(gate)) and not gate.fails(answer):

@@ -261,6 +261,8 @@ class CandidateReport(ReportPart, frozen=True, kw_only=True):
     """The metrics that cannot be predicted. Those that `metrics` still has only repeat the baseline's values."""
     priced_by: Literal["nodes", "requests"] = "nodes"
     """With "requests", `cost` and `costPerMonth` are the baseline's, plus the price of the added requests."""
+    may_free_no_node: bool = False
+    """Whether a small run doubts its saving by requests, which is too small for a whole run to settle."""
     gated_rise: float | None = None
     """The monthly rise that a cost gate reads in place of the difference, even if that is noise."""
     idle_rise: GatedRise | None = None

@@ -177,6 +177,7 @@ def test_among_many_nodes_a_price_of_under_half_a_node_needs_no_whole_run(plan):
     """Among the 14 nodes of "small pods", the same edit does need one."""
     result, comparison = plan("--quick", "--set=deploy/app-010:cpu=-15%", "--no-report", shape="sixty nodes")
     assert not comparison["scope"]["isWholeCluster"]
+    assert result.stdout.startswith("No harm found. May save")
     assert -140 < added_cost(comparison) < 0
     assert "may add or remove no node" in on_one_line(result.stdout)
 

@@ -145,6 +145,7 @@ def _is_priced_rise(candidate: CandidateReport, cost: Difference) -> bool:
 
 
 def _is_small_saving(report: ComparisonReport, cost: Difference) -> bool:
-    if any(candidate.name == cost.candidate and candidate.priced_by == "requests" for candidate in report.candidates):
-        return False
+    for candidate in report.candidates:
+        if candidate.name == cost.candidate and candidate.priced_by == "requests":
+            return candidate.may_free_no_node
     return report.backtest is not None and -LEAST_SAVING < (cost.share or 0.0) < 0

@@ -37,6 +37,8 @@ _OTHER_RATIO: Final = 1.15
 """An instance type is another choice if its ratio of memory to CPU differs from today's by this factor."""
 _OF_IDLE_RESOURCE: Final = 0.15
 """A resource that does not hold a pool may add at most this share to a price, which is the accuracy of that price."""
+_LEAST_SURE: Final = 0.25
+"""A saving is claimed only if whole nodes give at least this share of it. `make test-small-run` checks the choice."""
 _MANY_NODES: Final = 30
 """In a cluster of this many nodes, whole runs differ by more than half a node by chance."""
 _FEW_PODS: Final = 0.1
@@ -129,6 +131,17 @@ class RequestPrice:
         for name, growth in self.growth.items():
             if growth[:, GPUS].any() or not any(name in pool.shares for pool in self.pools):
                 yield f"{name} may need other nodes than those that the window begins with"
+
+    def doubts_about_saving(self) -> Iterator[str]:
+        """Yield a clause for each reason why the freed requests may remove no node."""
+        rise = self.monthly.mean()
+        if rise >= 0:
+            return
+        _, most = self.in_whole_nodes()
+        if most > _LEAST_SURE * rise:
+            yield "few nodes come and go in the window, so the freed room may save none"
+        for name in self.leaving_gaps():
+            yield f"the room that each pod of {name} frees may be too small for another pod"
 
     @property
     def is_held_by_requests(self) -> bool:

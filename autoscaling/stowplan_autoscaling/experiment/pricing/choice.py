@@ -45,6 +45,7 @@ class _Price:
     by_requests: Floats | None = None
     gated_rise: float | None = None
     explains_nodes: bool = False
+    may_free_no_node: bool = False
 
 
 class Prices:
@@ -66,9 +67,11 @@ class Prices:
             price = RequestPrice(before, RecordedCluster(Placement(plan.whole.loaded[name])), changes, seeds)
             if small is None:
                 self._prices[name] = _price_of_whole_runs(price, seeds)
-            else:
+            elif any(price.objections()):
                 # Outside a fluid pool, a small run decides only if the nodes stay, or else withholds the cost.
-                self._prices[name] = _Price(None if any(price.objections()) else price.monthly)
+                self._prices[name] = _Price()
+            else:
+                self._prices[name] = _Price(price.monthly, may_free_no_node=any(price.doubts_about_saving()))
 
     @property
     def by_requests(self) -> set[str]:
@@ -111,6 +114,7 @@ class Prices:
                 candidate,
                 priced_by="nodes" if price.by_requests is None else "requests",
                 gated_rise=price.gated_rise,
+                may_free_no_node=price.may_free_no_node,
             )
 
         return replace(report, candidates=tuple(map(stated, report.candidates)))

@@ -34,8 +34,6 @@ from .scope import SmallRun, without_cost
 
 MOST_OF_CLUSTER: Final = 0.5
 """A reach with a larger share of the cluster's workloads saves too little time."""
-_LEAST_SURE: Final = 0.25
-"""A saving is claimed only if whole nodes give at least this share of it. `make test-small-run` checks the choice."""
 _LATE_FOLDER: Final = "late-pods"
 _STEP: Final = "replaying the changed workloads"
 _LATE_STEP: Final = "replaying with pods that wait for a node"
@@ -280,14 +278,8 @@ def _objections_to_price(price: RequestPrice, run_rules: rules.RunRules) -> Iter
     if all(map(run_rules.keeps_nodes, price.growth)):
         return
     yield from price.objections()
-    if price.is_slight:
-        return
-    _, most = price.in_whole_nodes()
-    if (rise := price.monthly.mean()) < 0 and most > _LEAST_SURE * rise:
-        yield "few nodes come and go in the window, so the freed room may save none"
-    if rise < 0:
-        for name in price.leaving_gaps():
-            yield f"the room that each pod of {name} frees may be too small for another pod"
+    if not price.is_slight:
+        yield from price.doubts_about_saving()
 
 
 def _objections(report: ComparisonReport) -> set[tuple[str, str]]:
