@@ -14,7 +14,6 @@ import tempfile
 from copy import deepcopy
 from dataclasses import dataclass, field
 from pathlib import Path
-from unittest.mock import patch
 
 import numpy as np
 
@@ -99,6 +98,10 @@ class Truth:
             np.array([read_measures(str(Path(root, run.folder))).values["costPerMonth"] for run in candidate.runs])
             for candidate in report.candidates
         )
+        control = report.candidates[1].control
+        if control is not None and "costPerMonth" in control.metrics:
+            # What the restart alone costs or saves is no effect of the change.
+            before = np.array(control.metrics["costPerMonth"].values)
         rises = after - before
         noise = _STANDARD_ERRORS * rises.std(ddof=1) / np.sqrt(len(rises))
         self.low, self.high = rises.mean() - noise, rises.mean() + noise
@@ -167,9 +170,7 @@ def ask(case, folder, *, only_shortcuts=False):
     if not truth.is_agreed and (is_shortcut or not only_shortcuts):
         while len(larger.seeds) < _SEEDS:
             larger = larger.with_another_seed()
-        # The truth reads only the untouched cluster and the change, so its further seeds need no control.
-        with patch("stowplan_autoscaling.experiment.control_runs.restarts_between", return_value=None):
-            truth = Truth(compare(larger, root, InProcess()), root)
+        truth = Truth(compare(larger, root, InProcess()), root)
     result.figures.append(f"{'harm' if truth.is_harm else 'no harm'}, nodes {truth.low:+.0f} to {truth.high:+.0f}")
     # Two whole runs are checked for their price. About harm, `plan` would add the seeds that it needs.
     _check(result, truth, "whole", whole, lambda gate: whole if gate.limit else None)
