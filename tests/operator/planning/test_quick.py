@@ -149,7 +149,7 @@ def test_the_whole_cluster_runs_where_it_matters_and_the_answer_says_why(plan, o
     [
         ("overcommitted memory", ["--set=deploy/team-3/app-012:replicas=10"], "team-4/cache uses more memory"),
         ("limit of cores", ["--set=deploy/team-5/app-008:replicas=6"], "may not fit the room"),
-        ("steady small pods", ["--set=deploy/team-2/app-007:replicas=16"], "the freed room may save none"),
+        ("steady small pods", ["--set=deploy/team-2/app-007:replicas=16"], "rarely scales up or down"),
         (
             "steady small pods",
             ["--set=deploy/team-2/app-007:replicas=18", "--max-cost-increase=100"],

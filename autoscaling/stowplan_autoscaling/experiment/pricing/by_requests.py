@@ -139,7 +139,7 @@ class RequestPrice:
             return
         _, most = self.in_whole_nodes()
         if most > _LEAST_SURE * rise:
-            yield "few nodes come and go in the window, so the freed room may save none"
+            yield "the pool rarely scales up or down in the window, so the lower requests may remove no node"
         for name in self.leaving_gaps():
             yield f"the room that each pod of {name} frees may be too small for another pod"
 
