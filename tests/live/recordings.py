@@ -13,6 +13,9 @@ import time
 from pathlib import Path
 from tempfile import TemporaryDirectory
 
+from click.testing import CliRunner
+
+from stowplan_operator.cli import cli
 from support.prometheus import serving
 
 STOWPLAN = Path(sys.executable).with_name("stowplan")
@@ -53,11 +56,11 @@ def write_recording(work, path):
 def plan(recording, results, *options):
     """Return the answer of `stowplan plan`. The added key `stopped` says whether `--fail-on harm` failed."""
     output = ["--results", results, "--fail-on=harm", "--no-report", "-q", "-o", "json"]
-    command = [STOWPLAN, "plan", "--snapshot", recording, *options, *output]
-    done = subprocess.run(command, stdout=subprocess.PIPE, check=False)
-    if done.returncode != STOPPED:
-        done.check_returncode()
-    return json.loads(done.stdout) | {"stopped": done.returncode == STOPPED}
+    arguments = ["plan", "--snapshot", recording, *options, *output]
+    done = CliRunner().invoke(cli, list(map(str, arguments)), prog_name="stowplan", catch_exceptions=False)
+    sys.stderr.write(done.stderr)
+    assert done.exit_code in {0, STOPPED}
+    return json.loads(done.stdout) | {"stopped": done.exit_code == STOPPED}
 
 
 def status_of(answer):

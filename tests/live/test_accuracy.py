@@ -38,6 +38,7 @@ def large_changes():
 
 @pytest.mark.slow
 @pytest.mark.every_case
+@pytest.mark.shares_runs
 @pytest.mark.parametrize(("trial", "folder", "arm", "real"), list(large_changes()))
 def test_the_answer_states_each_large_change_that_was_really_made(tmp_path, trial, folder, arm, real):
     assert stated_change(predict(trial, folder, arm, tmp_path)) == pytest.approx(real, abs=ALLOWED_POINTS)

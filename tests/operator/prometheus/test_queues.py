@@ -2,19 +2,18 @@
 
 import csv
 import json
-import subprocess
-import sys
 
 import numpy as np
 import pytest
 
 from stowplan_autoscaling.experiment.comparison import TABLE_FILE
 from stowplan_autoscaling.loading.load import load_simulation
+from support.commands import invoke
 from support.prometheus import serving
 from support.queues import add_worker
 from support.recorded_cluster import NAMESPACE, RecordedCluster, hpa
 
-pytestmark = pytest.mark.slow
+pytestmark = [pytest.mark.slow, pytest.mark.shares_runs]
 
 ODD_NAME = 'invoices"} or vector(1) #\\'
 RUSHES = {"rabbit": 10, "kafka": 10.5, "sqs": 11, "redis": 11.5, "by-hpa": 12}
@@ -75,16 +74,9 @@ def add_replayed_workers(cluster):
         add_rabbit_series(cluster, "twice", *series, vhost)
 
 
-def stowplan(*arguments):
-    command = [sys.executable, "-m", "stowplan_operator", *map(str, arguments)]
-    done = subprocess.run(command, capture_output=True, text=True, check=False)
-    assert done.returncode == 0, done.stderr
-    return done.stdout
-
-
 def ask(command, recording, results, *options):
     common = f"--snapshot={recording}", f"--results={results}", "--no-report", "-j1", "--seeds=1", "-ojson"
-    return json.loads(stowplan(command, *common, *options))
+    return json.loads(invoke(command, *common, *options).stdout)
 
 
 @pytest.fixture(scope="module")
@@ -96,7 +88,7 @@ def recording(tmp_path_factory):
     add_replayed_workers(cluster)
     dump, history = cluster.write(folder)
     with serving(history, folder / "prometheus") as url:
-        stowplan("snapshot", f"--snapshot={dump}", f"--prometheus-url={url}", *cluster.window, folder / "r.stowplan")
+        invoke("snapshot", f"--snapshot={dump}", f"--prometheus-url={url}", *cluster.window, folder / "r.stowplan")
     return folder / "r.stowplan"
 
 
@@ -152,7 +144,7 @@ def test_an_unknown_effect_is_neither_harm_nor_a_saving(recording, tmp_path):
 
 
 def test_an_anonymized_recording_keeps_the_queues_and_hides_their_names(recording, tmp_path):
-    stowplan("snapshot", f"--snapshot={recording}", "--anonymize", tmp_path / "hidden.stowplan")
+    invoke("snapshot", f"--snapshot={recording}", "--anonymize", tmp_path / "hidden.stowplan")
     answer = ask("plan", tmp_path / "hidden.stowplan", tmp_path / "out")
     assert len(answer["backtest"]["backlogs"]) == len(RUSHES) + 1
     written = b"".join(path.read_bytes() for path in (tmp_path / "out").rglob("*") if path.is_file())
