@@ -44,13 +44,13 @@ json.dump(pulls, open(path, "w"))
 STOWPLAN = """
 import os, shutil, sys
 from pathlib import Path
-from stowplan_autoscaling.edits.component import Components
-from stowplan_autoscaling.edits.folders import files_of
-from stowplan_operator.cli.merge_into import checked_targets, log_merge, merge_advice
 options = dict(word.split("=", 1) for word in sys.argv if "=" in word)
 if sys.argv[1] == "plan":
     print("The check.", open(options["--base"]).read(), "becomes", open(options["--file"]).read())
     sys.exit(int(os.environ["CHECK"]))
+from stowplan_autoscaling.edits.component import Components
+from stowplan_autoscaling.edits.folders import files_of
+from stowplan_operator.cli.merge_into import checked_targets, log_merge, merge_advice
 assert sys.argv[1:3] == ["report", "nightly"]
 shutil.copytree(os.environ["ADVICE"], options["--results"])
 advice = Components(*(files_of(Path(options["--results"], name)) for name in ("patches", "undo")))

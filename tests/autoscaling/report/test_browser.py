@@ -230,14 +230,17 @@ CLIPPED = """() => { document.querySelectorAll('details').forEach(one => { one.o
     .filter(one => one.scrollWidth > one.clientWidth).map(one => one.ariaLabel || one.tagName); }"""
 
 
-@pytest.fixture(scope="module")
-def crowd(tmp_path_factory):
-    """Twenty candidates with long names, and a backtest."""
-    folder = tmp_path_factory.mktemp("crowd")
-    plans = {f"most-allocated-with-spot-{number}": Plan(duration=1800.0, step=120.0) for number in range(20)}
+def with_backtest(folder, candidates):
+    """Write a report of so many candidates with long names, and a backtest."""
+    plans = {f"most-allocated-with-spot-{number}": Plan(duration=1800.0, step=120.0) for number in range(candidates)}
     comparison = replace(write_comparison(folder, plans, seeds=(1,)), backtest=BACKTEST)
     write_report(comparison, str(folder), str(folder / "report.html"))
     return Written(comparison, folder, folder / "report.html")
+
+
+@pytest.fixture(scope="module")
+def crowd(tmp_path_factory):
+    return with_backtest(tmp_path_factory.mktemp("crowd"), 20)
 
 
 @pytest.mark.slow
@@ -245,18 +248,20 @@ def crowd(tmp_path_factory):
 @pytest.mark.parametrize("which", ["shop", "crowd"])
 @pytest.mark.further_case
 def test_no_table_is_clipped(browser, request, which, width):
-    with opened(browser, request.getfixturevalue(which), width=width) as watched:
+    written = request.getfixturevalue(which)
+    with opened(browser, written, width=width) as watched:
+        assert watched.page.locator("#verdict .ranking tbody tr").count() == len(written.comparison.candidates)
         assert watched.page.evaluate(CLIPPED) == []
 
 
 @pytest.mark.slow
-def test_the_backtest_comes_first_and_its_curves_are_overlaid(browser, crowd):
+def test_the_backtest_comes_first_and_its_curves_are_overlaid(browser, tmp_path):
     drawn = """() => Array.from(stowplan.drawn.values()).flatMap(figures => figures.roots())
       .flatMap(plot => plot.renderers).map(one => one.glyph.y && one.glyph.y.field)"""
-    with opened(browser, crowd) as watched:
+    with opened(browser, with_backtest(tmp_path, 3)) as watched:
         page = watched.page
         assert "The replay matches the recording" in page.locator("#verdict").inner_text()
-        assert page.locator("#verdict .ranking tbody tr").count() == 20
+        assert page.locator("#verdict .ranking tbody tr").count() == 3
         page.locator("#backtest .plot").first.scroll_into_view_if_needed()
         eventually(page, drawn, lambda fields: {"recorded", "predicted"} <= set(fields))
 
