@@ -45,7 +45,8 @@ def test_the_bookshop_s_pods_are_placed_by_its_profile_beside_kube_scheduler_s(
     row = {name[0]: cells[name.start() :].partition(" ")[0] for name in re.finditer(r"\S+", header)}
     assert (row["MODE"], row["READY"], row["PENDING"], row["STRATEGY"]) == ("Active", "True", "0", "MostAllocated")
     assert 'scheduler_schedule_attempts_total{profile="batch-packer",result="scheduled"} 10' in done.stdout
-    assert re.search(r"^packing-jobs .* NoHarm +[1-9][0-9]* USD", done.stdout, re.MULTILINE)
+    assert re.search(r"^packing-jobs .* Caution +[1-9][0-9]* USD", done.stdout, re.MULTILINE)
+    assert "Caution: all pods of Deployment bookshop/storefront would be on one node." in done.stdout
     assert (
         "generation 1 is still running because generation 2 was rejected: generation 2 failed Simulation packing"
         in done.stdout

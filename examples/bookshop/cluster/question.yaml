@@ -1,5 +1,6 @@
 # The last step of `make demo-cluster`. It starts from the cluster in which the operator runs, adds an hour of image-resize
-# Jobs on a pool that removes empty nodes, and asks what the profile would save if it scheduled them.
+# Jobs on a pool that removes empty nodes, and asks what the profile would save. No workload names the profile by then,
+# so it is tried on all of them. The answer is a Caution, because it would also pack the storefront onto one node.
 apiVersion: stowplan.io/v1alpha1
 kind: Simulation
 metadata: {name: packing-jobs}
