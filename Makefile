@@ -208,7 +208,7 @@ version: ## set the version of the package, the chart and the image: make versio
 	@deploy/set-version.sh "$(VERSION)"
 
 .PHONY: accuracy
-accuracy: venv ## predict the kept live trials with eight seeds, and rewrite the figures of docs/accuracy.md and the README
+accuracy: venv ## predict the kept live trials with the default options, and rewrite the figures of docs/accuracy.md and the README
 	@PYTHONPATH=tests $(BIN)/python -m live.accuracy
 
 .PHONY: answers
