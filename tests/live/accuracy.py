@@ -11,7 +11,7 @@ from conftest import REPOSITORY
 from live.page import markdown, with_table
 from live.savings import KEPT, TRIALS, Figure, figure_of, noise_of, predict, read_truth
 
-USED_FOR_THE_MODEL = {"loops-1", "node-groups-1", "consolidation-1"}
+USED_FOR_THE_MODEL = {"loops-1", "node-groups-1", "consolidation-1", "jobs-5"}
 """A recording is held out until the model is corrected with it. Add it here then."""
 
 TITLES = {
