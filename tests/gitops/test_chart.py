@@ -2,6 +2,7 @@
 
 import json
 import re
+import shutil
 
 import pytest
 import yaml
@@ -44,6 +45,24 @@ def test_the_package_is_self_contained_and_has_the_version_of_the_code(tmp_path)
     objects = rendered(values, chart=package)
     assert objects == rendered(values)
     assert pod_of(objects)[1]["image"] == f"stowplan:{stowplan_scheduler.__version__}"
+
+
+def test_a_checkout_with_crlf_renders_the_same_objects(tmp_path):
+    chart = shutil.copytree(CHART, tmp_path / "chart")
+    for path in [*chart.rglob("*.yaml"), *chart.rglob("*.tpl")]:
+        path.write_bytes(path.read_bytes().replace(b"\n", b"\r\n"))
+    values = {"monitoring": MONITORING, "namespaceProfiles": {"enabled": True}}
+    assert rendered(values, chart=chart) == rendered(values)
+
+
+def test_a_checkout_without_symbolic_links_is_told_the_setting_of_git(tmp_path):
+    chart = shutil.copytree(CHART, tmp_path / "chart", symlinks=True)
+    for link in list((chart / "files").iterdir()):
+        target = link.readlink()
+        link.unlink()
+        link.write_text(str(target))
+    with pytest.raises(HelmError, match=r"core\.symlinks=true"):
+        rendered(chart=chart)
 
 
 def test_another_namespace_replaces_every_mention():

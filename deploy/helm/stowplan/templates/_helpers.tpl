@@ -3,11 +3,18 @@ The chart has no manifests of its own for what Kustomize installs. files/ links 
 and crds; the templates read those files and apply the values to them.
 */}}
 
+{{/* The text of a file, with LF even if Git checked it out with CRLF. Arguments: root context, path. */}}
+{{- define "stowplan.text" -}}
+{{- $root := index . 0 }}
+{{- $path := index . 1 }}
+{{- $help := "the links in files/ need a checkout of the whole repository with symbolic links (git clone -c core.symlinks=true)" }}
+{{- $root.Files.Get $path | required (printf "%s is missing: %s" $path $help) | replace "\r\n" "\n" }}
+{{- end }}
+
 {{/* The objects of a file as a JSON list, moved to the release's namespace. Arguments: root context, path. */}}
 {{- define "stowplan.read" -}}
 {{- $root := index . 0 }}
-{{- $path := index . 1 }}
-{{- $text := $root.Files.Get $path | required (printf "%s is missing: the links in files/ need a checkout of the whole repository" $path) }}
+{{- $text := include "stowplan.text" . }}
 {{- $objects := list }}
 {{- range regexSplit "(?m)^---$" $text -1 }}
 {{- with fromYaml . }}{{ $objects = append $objects . }}{{ end }}

@@ -7,7 +7,7 @@
 {{- end }}
 {{- if .Values.argocd.syncWaves }}{{ $_ := set $annotations "argocd.argoproj.io/sync-wave" "-1" }}{{ end }}
 {{- range (.Files.Get "files/crds/kustomization.yaml" | fromYaml).resources }}
-{{- $text := $.Files.Get (printf "files/crds/%s" .) }}
+{{- $text := include "stowplan.text" (list $ (printf "files/crds/%s" .)) }}
 {{- with $annotations }}
 {{- $text = replace "\nmetadata:\n" (printf "\nmetadata:\n  annotations:%s\n" (toYaml . | nindent 4)) $text }}
 {{- end }}
