@@ -49,13 +49,18 @@ plugins:
       docs/workloads.md: docs/reference/workloads.md
       docs/write-a-simulation.md: docs/compare.md
       docs/decisions/README.md: docs/contributing/decisions.md
+      docs/clusters.md: docs/reference/clusters.md
+      docs/growth.md: docs/plan.md
+      docs/install.md: docs/tutorial.md
+      docs/monitoring.md: docs/reference/monitoring.md
+      docs/operator.md: docs/reference/operator.md
+      docs/simulate.md: docs/why.md
 nav:
 - Home: README.md
 - Contents: docs/README.md
 - User's guide:
   - Getting started:
-    - Install: docs/install.md
-    - Tutorial: docs/tutorial.md
+    - Installation and tutorial: docs/tutorial.md
     - The bookshop example: examples/bookshop/README.md
     - Connect Prometheus: docs/prometheus.md
     - Snapshots and recordings: docs/snapshot.md
@@ -68,7 +73,6 @@ nav:
   - See the cluster:
     - See who costs what: docs/costs.md
     - Ask why: docs/why.md
-    - Place pods, and explain a Pending one: docs/simulate.md
   - Predict a change:
     - Plan a change: docs/plan.md
     - Apply, undo, and see whether it paid: docs/undo.md
@@ -83,7 +87,6 @@ nav:
     - Use or migrate to Karpenter: docs/karpenter.md
   - Prepare for trouble:
     - Rehearse faults: docs/drill.md
-    - Plan for growth: docs/growth.md
     - Test real scaling: docs/check.md
   - Simulate your own load:
     - Write a Simulation, and compare candidates: docs/compare.md
@@ -94,9 +97,6 @@ nav:
     - Profile gates: docs/gate.md
     - Node pools: docs/node-pools.md
     - Argo CD: docs/argo-cd.md
-    - Prepare a cluster for a profile: docs/clusters.md
-    - Read the operator's status: docs/operator.md
-    - Monitoring: docs/monitoring.md
     - Security: docs/security.md
   - Get help and upgrade:
     - Troubleshooting: docs/troubleshooting.md
@@ -108,6 +108,13 @@ nav:
     - --set and --patch: docs/reference/set.md
     - What a replay reads and writes: docs/reference/replay.md
     - Options and results of tune: docs/reference/tuning.md
+    - Settings of node groups: docs/reference/node-groups.md
+    - Queries and exporters: docs/reference/prometheus.md
+  - The operator:
+    - Status and permissions: docs/reference/operator.md
+    - Monitoring: docs/reference/monitoring.md
+    - Prepare a cluster for a profile: docs/reference/clusters.md
+    - NodePools: docs/reference/node-pools.md
     - The Simulation resource: docs/reference/simulation-resource.md
     - SchedulerProfiles and their workers: docs/reference/scheduler-profile.md
   - Fields:
@@ -126,6 +133,7 @@ nav:
     - Extenders: docs/reference/extenders.md
   - Rules:
     - Verdicts: docs/reference/rules/verdicts.md
+    - CPU and memory limits: docs/reference/rules/limits.md
     - Pull requests: docs/reference/rules/review.md
     - The rebuilt cluster: docs/reference/rules/rebuilt-cluster.md
     - Causes: docs/reference/rules/causes.md
@@ -139,6 +147,7 @@ nav:
   - Files and results:
     - Simulations and results: docs/reference/simulation.md
     - Input files: docs/reference/input-files.md
+    - What a snapshot holds: docs/reference/snapshots.md
     - The HTML report: docs/reference/report.md
     - Finding codes: docs/reference/findings.md
     - Gap codes: docs/reference/gaps.md

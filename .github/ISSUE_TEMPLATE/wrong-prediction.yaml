@@ -30,7 +30,7 @@ body:
     label: Anonymized recording
     description: >-
       Run `stowplan snapshot --anonymize --history 24h cluster.stowplan`, put the file into a .zip, and attach it.
-      Attachments are public, and the recording still shows sizes and usage; docs/snapshot.md says what it keeps.
+      Attachments are public, and the recording still shows sizes and usage; docs/reference/snapshots.md says what it keeps.
       If you cannot share it, describe the node pools and the workload instead.
   validations:
     required: true

@@ -20,5 +20,5 @@ def test_every_alert_is_documented_and_tested_both_firing_and_silent():
         (each["alertname"], bool(each["exp_alerts"])) for test in file["tests"] for each in test["alert_rule_test"]
     }
     assert checks == {(rule["alert"], fires) for rule in alerts() for fires in (True, False)}
-    page = (REPOSITORY / "docs" / "monitoring.md").read_text()
+    page = (REPOSITORY / "docs/reference/monitoring.md").read_text()
     assert [rule["alert"] for rule in alerts() if f"`{rule['alert']}`" not in page] == []

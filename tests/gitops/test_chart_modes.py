@@ -140,7 +140,7 @@ def test_an_incomplete_mode_is_refused(values, said):
 
 
 def test_the_values_in_the_docs_and_those_for_kind_render():
-    pages = "".join((REPOSITORY / "docs" / name).read_text() for name in ("deploy.md", "monitoring.md"))
+    pages = "".join((REPOSITORY / "docs" / name).read_text() for name in ("deploy.md", "reference/monitoring.md"))
     examples = re.findall(r"<!-- values -->\n```yaml\n(.*?)```", pages, re.DOTALL)
     assert len(examples) == 2
     for text in (*examples, (DEPLOY / "kind" / "values.yaml").read_text()):

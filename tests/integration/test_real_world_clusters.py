@@ -72,10 +72,10 @@ def bench(rig, repository, tmp_path_factory):
 
 
 def overlay(repository, folder):
-    """The overlay of docs/clusters.md, next to a copy of the manifests. No node matches its nodeSelector."""
+    """The overlay of docs/reference/clusters.md, next to a copy of the manifests. No node matches its nodeSelector."""
     for name in ("deploy/kustomize", "crds"):
         shutil.copytree(repository / name, folder / "stowplan" / name)
-    page = (repository / "docs" / "clusters.md").read_text(encoding="utf-8")
+    page = (repository / "docs/reference/clusters.md").read_text(encoding="utf-8")
     (text,) = re.findall(r"```yaml\n(apiVersion: kustomize.*?)```", page, re.DOTALL)
     (folder / "ours").mkdir()
     (folder / "ours" / "kustomization.yaml").write_text(text, encoding="utf-8")

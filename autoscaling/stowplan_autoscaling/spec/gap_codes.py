@@ -75,7 +75,7 @@ GAP_CODES: Final[Mapping[str, GapCode]] = {
         bears_on="Always",
     ),
     "setting-not-offered": GapCode(
-        "The provider refuses a setting of [a node group or autoscaler](../node-groups.md#what-a-provider-refuses), "
+        "The provider refuses a setting of [a node group or autoscaler](node-groups.md#what-a-provider-refuses), "
         "so the run leaves it out",
         remedy="choose a setting that the provider offers",
         part="change",
@@ -142,23 +142,24 @@ GAP_CODES: Final[Mapping[str, GapCode]] = {
     ),
     "workload-idle": GapCode("A workload had no replicas in the window", remedy="choose another window ({WINDOW})"),
     "cpu-bursts-unknown": GapCode(
-        "The change tightens a CPU limit, and nothing rules out [bursts](../limits.md#cpu) that it throttles",
+        "The change tightens a CPU limit, and nothing rules out [bursts](rules/limits.md#cpu) that it throttles",
         remedy="scrape a request counter ({REQUEST_METRIC}), or tighten the limit in steps and scrape "
         "container_cpu_cfs_periods_total and container_cpu_cfs_throttled_periods_total",
         bears_on="Always",
     ),
     "memory-peak-unknown": GapCode(
-        "The change tightens a memory limit, and the history does not rule out a [peak](../limits.md#memory) above it",
+        "The change tightens a memory limit, and the history does not rule out a [peak](rules/limits.md#memory) "
+        "above it",
         remedy="scrape cAdvisor's container_memory_max_usage_bytes (cgroup v2 needs Linux 5.19)",
         bears_on="Always",
     ),
     "resource-read": GapCode(
-        "The change lowers a request or limit that a container [reads](../limits.md#values-that-a-container-reads)",
+        "The change lowers a request or limit that a container [reads](rules/limits.md#values-that-a-container-reads)",
         remedy="give the program a fixed value first, or try it on one pod",
         bears_on="Always",
     ),
     "memory-need-unknown": GapCode(
-        "The change raises a memory limit that kills, but [by little, or for a leak](../limits.md#memory)",
+        "The change raises a memory limit that kills, but [by little, or for a leak](rules/limits.md#memory)",
         remedy="look for a leak",
     ),
     "page-cache-reclaimed": GapCode(

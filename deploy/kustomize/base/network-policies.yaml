@@ -53,7 +53,7 @@ spec:
     - {port: 53, protocol: UDP}
     - {port: 53, protocol: TCP}
   # The API server, before and behind the address of its service. An overlay that knows it adds an ipBlock.
-  # 8443 is minikube's port and 16443 is MicroK8s's; docs/clusters.md shows how to add another.
+  # 8443 is minikube's port and 16443 is MicroK8s's; docs/reference/clusters.md shows how to add another.
   - ports:
     - {port: 443, protocol: TCP}
     - {port: 6443, protocol: TCP}

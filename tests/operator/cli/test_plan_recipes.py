@@ -25,7 +25,8 @@ def answer(arguments, results):
 @pytest.mark.further_case
 def test_every_recipe_is_evaluated_and_changes_only_its_own_field(tmp_path):
     """They share a directory, so that the unchanged cluster runs once."""
-    recipes = re.findall(r"^stowplan (plan --example --set .*)", PAGE.read_text(), re.MULTILINE)
+    section = PAGE.read_text().partition("### Recipes")[2].partition("\n## ")[0]
+    recipes = re.findall(r"^stowplan (plan --example --set .*)", section, re.MULTILINE)
     assert len(recipes) == 6
     for recipe in recipes:
         report = answer(shlex.split(recipe), tmp_path)

@@ -13,7 +13,7 @@ from stowplan_operator.cli import cli
 pytestmark = [pytest.mark.slow, pytest.mark.shares_runs]
 
 DOCS = Path(__file__).parents[3] / "docs"
-PAGES = (DOCS / "reference/set.md").read_text() + (DOCS / "growth.md").read_text()
+PAGES = (DOCS / "reference/set.md").read_text() + (DOCS / "plan.md").read_text().partition("## Plan for growth")[2]
 RECIPES = "".join(re.findall(r"```sh\n(.*?)```", PAGES, re.DOTALL))
 SMALLER, GROWTH = re.findall(r"^stowplan (.*)", RECIPES, re.MULTILINE)
 
