@@ -48,9 +48,9 @@ class TestAnswers:
             assert f"the profile saves {written}" in (repository / "README.md").read_text(encoding="utf-8")
 
     def test_the_first_fix_saves_at_least_half_of_the_amount_beside_it(self, terminal):
-        first_answer = terminal.run("plan --example --no-replay").stdout
+        first_answer = terminal.run("plan --example --quick").stdout
         amount = int(re.search(r"costs? (\d+) a month", first_answer)[1])
-        fix = re.search(r"stowplan (plan --example --set .*)", first_answer)[1]
+        fix = re.search(r"stowplan (plan --example --quick --set .*)", first_answer)[1]
         saving = re.search(r"aves (?:about )?(\d+) USD", " ".join(terminal.run(fix).stdout.split()))
         assert int(saving[1]) >= amount / 2
 
@@ -102,3 +102,21 @@ def test_the_example_takes_no_other_cluster(command, flag, value, tmp_path):
     result = invoke(command, "--example", flag, value, "--results", tmp_path / "out", code=2)
     assert f"{flag}: cannot be used with --example" in result.stderr
     assert not (tmp_path / "out").exists()
+
+
+@pytest.mark.parametrize(
+    ("options", "has_change"),
+    [
+        ("", True),
+        ("--quick", False),
+        ("--only bookshop", False),
+        ("--by namespace", False),
+        ("--quick --fail-on harm", True),
+        ("--only bookshop --max-cost-increase 0", True),
+    ],
+)
+def test_the_example_adds_no_change_to_a_question_about_today(monkeypatch, options, has_change):
+    asked = {}
+    monkeypatch.setattr("stowplan_operator.cli.plan_start.run_plan", asked.update)
+    invoke("plan", "--example", *options.split())
+    assert bool(asked["files"]) == has_change

@@ -69,7 +69,7 @@ def cli() -> None:
     \b
     Start with one of these:
       stowplan plan --example      a worked example; needs no cluster
-      stowplan plan --no-replay    your cluster as it is: its cost and findings
+      stowplan plan --quick        your cluster as it is: its cost and findings
     """  # noqa: D301 - click looks for the character \b
 
 

@@ -112,11 +112,20 @@ INPUT_NAMES = ["history", *(each.name or "" for each in input_options(click.Comm
 EXCLUDED_BY_EXAMPLE = {*INPUT_NAMES, "migrate"} - {"prices", "catalog", "scheduler_config"}
 
 
+def _needs_example_change(options: dict[str, Any]) -> bool:
+    """Return whether --example plans its bundled change. A gate always gets a change to judge."""
+    if any(options[name] for name in ("files", "base", "sets", "patches", "no_replay")):
+        return False
+    if options["fail_on"] or options["max_cost_increase"] is not None or options["scheduler_for"]:
+        return True
+    return not any(options[name] for name in ("quick", "only", "by"))
+
+
 @click.command(cls=GroupedCommand, short_help="show costs and problems, or predict a change")
 @click.option(
     "--example", is_flag=True,
-    help="Replay the bundled, generated recording; needs no cluster. Without a change or --no-replay, a "
-    "bundled change is planned.",
+    help="Replay the bundled, generated recording; needs no cluster. A bundled change is planned, unless you give "
+    "your own, or ask about today with --quick, --no-replay, --only or --by.",
 )  # fmt: skip
 @click.option(
     "-f", "--file", "files", metavar="FILE", multiple=True,
@@ -202,7 +211,7 @@ def plan(ctx: click.Context, /, **options: Any) -> None:
     \b
     Examples:
       stowplan plan --example
-      stowplan plan --no-replay
+      stowplan plan --quick
       stowplan plan --example --set hpa/storefront:target=70,80
       stowplan plan --set deploy/shop/web:cpu=500m --set nodepool/default:capacityType=spot
       stowplan plan --quick --set hpa/shop/web:target=80
@@ -228,7 +237,7 @@ def plan(ctx: click.Context, /, **options: Any) -> None:
     check_executor(ctx, options["jobs"], options["executor"])
     if options["example"]:
         options["snapshot"] = example_recording(ctx, EXCLUDED_BY_EXAMPLE)
-        if not any(options[name] for name in ("files", "base", "sets", "patches", "no_replay")):
+        if _needs_example_change(options):
             options["files"] = (example_change(quiet=options["quiet"]),)
     options["input_options"] = repeated_options(ctx, ["example", *INPUT_NAMES])
     ctx.exit(run_plan(options))
