@@ -52,26 +52,40 @@ its fix replaces that of the code.
 
 def findings_text() -> str:
     """The body of docs/reference/findings.md."""
-    sections = (line for name, code in CODES.items() for line in _section(name, code))
-    return "\n".join([_INTRODUCTION, *sections, _REASONS, *_table("Reason", REASONS)])
+    first_sections: dict[str, str] = {}
+    sections = [line for name, code in CODES.items() for line in _section(name, code, first_sections)]
+    return "\n".join([_INTRODUCTION, *sections, _REASONS, *_table("Reason", REASONS, "reasons", first_sections)])
 
 
-def _section(name: str, code: Code) -> Iterator[str]:
+def _section(name: str, code: Code, first_sections: dict[str, str]) -> Iterator[str]:
     yield from (f"## {name}\n", f"{code.when}\n")
     if code.title:
         yield f"Message: {_shown('; '.join(filter(None, (code.title, code.where, *code.why))))}.\n"
     if code.causes:
-        yield from _table("Cause", code.causes)
+        yield from _table("Cause", code.causes, name, first_sections)
     elif fix := _fix(code.cause_named("")):
         yield f"Action: {fix}.\n"
 
 
-def _table(title: str, causes: Mapping[str, Cause]) -> Iterator[str]:
-    yield f"| {title} | In the message | Action |\n|---|---|---|"
+def _table(title: str, causes: Mapping[str, Cause], section: str, first_sections: dict[str, str]) -> Iterator[str]:
+    """Yield the table of a section's causes. A cause that an earlier section describes in the same words is only named.
+
+    `first_sections` collects the first section for the text of each row.
+    """
+    rows = []
+    shared: dict[str, list[str]] = {}
     for cause, texts in causes.items():
         clauses = "; ".join(filter(None, (texts.title, *texts.why, *texts.if_known)))
-        yield f"| `{cause}` | {_shown(clauses)} | {_fix(texts) or '-'} |"
-    yield ""
+        row = f"| `{cause}` | {_shown(clauses)} | {_fix(texts) or '-'} |"
+        first = first_sections.setdefault(row, section)
+        if first == section:
+            rows.append(row)
+        else:
+            shared.setdefault(first, []).append(f"`{cause}`")
+    if rows:
+        yield from (f"| {title} | In the message | Action |\n|---|---|---|", *rows, "")
+    for first, names in shared.items():
+        yield f"These {title.lower()}s are described under [`{first}`](#{first}): {', '.join(names)}.\n"
 
 
 def _fix(cause: Cause) -> str:
