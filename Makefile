@@ -136,7 +136,7 @@ coverage: venv ## all tests, with a coverage report
 	@$(PYTEST) --cov --cov-report=term $(PYTEST_ARGS)
 
 .PHONY: test-gitops
-test-gitops: venv ## the Helm, Argo CD and monitoring tests (Linux; needs Go, micromamba, git, prometheus)
+test-gitops: venv ## the Helm, Argo CD and monitoring tests (Linux; needs Go, micromamba, git, prometheus, nginx)
 	@tests/conformance/build.sh rig >/dev/null
 	@tests/install-programs.sh >/dev/null
 	@tests/install-programs.sh flux >/dev/null

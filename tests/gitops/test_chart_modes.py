@@ -143,6 +143,7 @@ def test_the_values_in_the_docs_and_those_for_kind_render():
     pages = "".join((REPOSITORY / "docs" / name).read_text() for name in ("deploy.md", "reference/monitoring.md"))
     examples = re.findall(r"<!-- values -->\n```yaml\n(.*?)```", pages, re.DOTALL)
     assert len(examples) == 2
+    assert yaml.safe_load(examples[0]) == yaml.safe_load((DEPLOY / "helm/review.yaml").read_text())
     for text in (*examples, (DEPLOY / "kind" / "values.yaml").read_text()):
         assert flags(rendered(yaml.safe_load(text)))
 

@@ -109,6 +109,7 @@ def test_the_file_of_the_readme_is_planned_applied_seen_and_undone(rig, reposito
     assert f"stowplan plan --example {CHANGE}" in readme
     # There is no Prometheus here. tests/gitops/test_without_scheduler.py runs the review itself.
     (tmp_path / "review.yaml").write_text("simulations: {live: {enabled: true}}\n")
+    commands = [command.replace("deploy/helm/review.yaml", "review.yaml") for command in commands]
     (tmp_path / "deploy").symlink_to(repository / "deploy")
     (planned,) = re.findall(r"^```yaml\n(.*?)^```", readme, re.DOTALL | re.MULTILINE)
     with pod_cluster(rig, None, tmp_path / "cluster") as cluster:

@@ -77,12 +77,10 @@ def headline(predictions):
     """Return two sentences on the errors of the answers."""
     errors = span([row.error for row in predictions])
     held_out = sum(row.is_held_out for row in predictions)
-    unstated = sum(not row.cost.predicted for row in predictions)
     return (
         f"With the default options, **the change of cost that `plan` stated was {errors} percentage points off**, for "
-        f"{len(predictions)} changes that were really made, {held_out or 'none'} of them held out. For {unstated} of "
-        "them it stated no change, which counts as zero, and two unchanged clusters differ by "
-        f"{span([row.noise for row in predictions], '%')}.\n"
+        f"{len(predictions)} changes that were really made, {held_out or 'none'} of them held out. "
+        f"Two unchanged clusters differ by {span([row.noise for row in predictions], '%')}.\n"
     )
 
 

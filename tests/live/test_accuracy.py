@@ -24,7 +24,7 @@ def test_the_headline_gives_the_whole_range_and_counts_what_is_held_out():
     text = headline(predictions)
     assert "0.5 to 7.0 percentage points off" in text
     assert "1 of them held out" in text
-    assert "For 1 of them it stated no change" in text
+    assert "differ by 2.0% to 5.4%" in text
     assert "by +0.5% for Deployments, and by -26.0% for Jobs" in packing_sentence(predictions)
 
 
