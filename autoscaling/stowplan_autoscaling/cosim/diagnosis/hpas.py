@@ -5,9 +5,11 @@ from __future__ import annotations
 import math
 from collections import Counter
 from collections.abc import Iterator
+from functools import cached_property
 from statistics import fmean, median
 from typing import TYPE_CHECKING, Final
 
+from stowplan_autoscaling.contention.containers import running_containers
 from stowplan_autoscaling.demand import Service, WorkQueue
 from stowplan_autoscaling.hpa.metrics import MetricsError
 from stowplan_autoscaling.results.findings import finding
@@ -29,6 +31,7 @@ from stowplan_scheduler.resources import pod_level_requests_set
 from stowplan_scheduler.selectors import LabelQuery
 
 if TYPE_CHECKING:
+    from stowplan_autoscaling.cluster.pods import ClusterPod
     from stowplan_autoscaling.cosim.assembly import Assembly
     from stowplan_autoscaling.cosim.load.workload_load import Model
     from stowplan_autoscaling.hpa.stored import HorizontalPodAutoscaler
@@ -47,6 +50,8 @@ _METRIC_AGE: Final = 120
 """An HPA's metrics can reflect the load of up to this many seconds before a sync."""
 _FLAT: Final = 0.05
 """A metric that changes by less than this while the replicas grow by half does not depend on them."""
+_TOLERANCE: Final = 1.1
+"""By default, an HPA adds no replica until its metric is this many times the target."""
 _QUEUE_RESERVE: Final = 1.5
 """Workers need this many times the capacity for the arrivals, so that they also work off a backlog."""
 
@@ -94,14 +99,10 @@ class HpaDiagnosis:
 
     def _without_start_up(self, row: AutoscalerSample) -> int:
         """Return the replicas that the load needed at a sync, if start-up CPU made them many more; otherwise 0."""
-        workload, services = self._workload, [each for each in self._models if isinstance(each, Service)]
-        if (
-            row.metric != "cpu"
-            or not (row.target and workload and workload.active)
-            or len(services) != len(self._models)
-        ):
+        services = [each for each in self._models if isinstance(each, Service)]
+        if row.metric != "cpu" or len(services) != len(self._models):
             return 0
-        target = row.target / 100 * workload.cpu / 1000 / workload.active if self._is_percent("cpu") else row.target
+        target = self._cores_at_target(row)
         room = target - sum(each.model.idle_cpu for each in services)
         if room <= 0 or sum(each.model.startup.cpu for each in services) <= target:
             return 0
@@ -109,6 +110,28 @@ class HpaDiagnosis:
         work = max(sum(each.load.at(time) * each.model.cpu_per_request for each in services) for time in times)
         wanted = max(math.ceil(work / room), self._hpa.spec.min_replicas or 1)
         return wanted if row.desired >= max(wanted + 2, 1.3 * wanted) else 0
+
+    def _cores_at_target(self, row: AutoscalerSample) -> float:
+        """Return the CPU that a whole pod uses when a CPU metric is at its target, or 0 if that is not known."""
+        workload, pod = self._workload, self._newest_pod
+        if not (row.target and workload and workload.active and pod):
+            return 0.0
+        sources = [metric.container_resource for metric in self._hpa.spec.metrics]
+        measured = {source.container for source in sources if source and source.name == "cpu"}
+        requested, share, offset = workload.cpu / 1000 / workload.active, 1.0, 0.0
+        for container in self._assembly.loads.split_of(pod).shares:
+            if container.name in measured and container.cpu:
+                requests = running_containers(pod)[container.name].resources.requests or {}
+                requested = parse_quantity(requests.get("cpu", 0)) / NANOS
+                share, offset = container.cpu, container.cpu_offset
+        target = row.target / 100 * requested if self._is_percent("cpu") else row.target
+        return (target - offset) / share
+
+    @cached_property
+    def _newest_pod(self) -> ClusterPod | None:
+        lives = (life for life in reversed(self._assembly.book.lives.values()) if life.workload is self._workload)
+        life = next(lives, None) if self._workload else None
+        return None if life is None else self._world.server.get("Pod", life.key)
 
     def _cost(self, times: list[tuple[float, float]]) -> FindingCost:
         return FindingCost(unserved=self._world.recorder.clues.failed(self._target, times) or 0.0)
@@ -126,9 +149,7 @@ class HpaDiagnosis:
 
     def _missing_request(self) -> Evidence:
         """Return the request that a utilization lacks. If it is the only one, its size follows from the usage."""
-        lives = (life for life in reversed(self._assembly.book.lives.values()) if life.workload is self._workload)
-        life = next(lives, None) if self._workload else None
-        pod = None if life is None else self._world.server.get("Pod", life.key)
+        pod = self._newest_pod
         if pod is None or pod_level_requests_set(pod):
             return {}
         sidecars = (container for container in pod.spec.init_containers if container.restart_policy == "Always")
@@ -189,7 +210,7 @@ class HpaDiagnosis:
         is_percent = self._is_percent(row.metric)
         scale, unit = self._rules.scale_of(row.metric)
         useful = min((model.bound.useful for model in self._models if model.bound.useful_by), default=None)
-        cause = "load"
+        cause, needed = "load", self._needed(row)
         if self._is_independent(row, is_percent=is_percent):
             is_assumed = row.metric == "memory" and self._usage is not None and not self._usage.memory_per_core
             cause = "modelled-flat" if is_assumed else "not-falling"
@@ -198,7 +219,7 @@ class HpaDiagnosis:
         elif history.at_max.is_open and self._workload is not None and self._workload.states["ready"] < row.desired:
             cause = "pods-not-ready"
         elif row.metric == "cpu" and is_percent and row.target:
-            peak = row.target * history.most_proposed / row.desired
+            peak = row.target * needed / row.desired
             cause = "low-target" if is_target_low(row.target, peak) else cause
         return finding(
             "hpa-at-max",
@@ -211,7 +232,7 @@ class HpaDiagnosis:
             unit=unit,
             metric_unit=unit,
             replicas=row.desired,
-            wanted=self._needed(row),
+            wanted=needed,
             useful=row.desired if useful is None else min(useful, row.desired),
             seconds=history.at_max.seconds,
         )
@@ -219,10 +240,14 @@ class HpaDiagnosis:
     def _needed(self, row: AutoscalerSample) -> int:
         """Return the replicas that the load needed at its peak.
 
+        Saturated pods report only the CPU that they get, so their metric asks for too few replicas.
         A backlog grows for as long as the maximum holds, so its metric asks for far more than the arrivals need.
         """
         proposed, keeping_up = self._history.most_proposed, 0.0
-        if row.metric in {"cpu", "memory"}:
+        if row.metric == "cpu":
+            for_load = self._replicas_for_cpu(row)
+            return math.ceil(round(for_load, 3)) if for_load > _TOLERANCE * proposed else proposed
+        if row.metric == "memory":
             return proposed
         queues = [model for model in self._models if isinstance(model, WorkQueue)]
         for queue in queues:
@@ -230,6 +255,20 @@ class HpaDiagnosis:
             keeping_up = max(keeping_up, self._peak(queue) * seconds_per_message / queue.model.concurrency)
         needed = math.ceil(keeping_up * _QUEUE_RESERVE)
         return needed if row.desired < needed < proposed else proposed
+
+    def _replicas_for_cpu(self, row: AutoscalerSample) -> float:
+        """Return the replicas that would serve the busiest minute at the CPU target, or 0 if no number would."""
+        room = self._cores_at_target(row) - sum(model.model.idle_cpu for model in self._models)
+        if room <= 0:
+            return 0.0
+        busiest = 0.0
+        for start in range(0, int(self._world.seconds) - 59, 60):
+            core_seconds = 0.0
+            for model in self._models:
+                cost = model.model.cpu_per_request if isinstance(model, Service) else model.model.cpu_per_message
+                core_seconds += cost * model.load.integral(start, start + 60)
+            busiest = max(busiest, core_seconds / 60)
+        return busiest / room
 
     def _is_percent(self, metric: str) -> bool:
         return self._rules.scale_of(metric)[1] == "%"

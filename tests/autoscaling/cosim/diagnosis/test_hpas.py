@@ -43,6 +43,27 @@ def test_load_that_needs_more_replicas_says_how_many(tmp_path):
     assert (found.cause, found.evidence["wanted"], found.fix) == ("load", 6, "raise maxReplicas from 4 to 6")
 
 
+OF_MAIN = {"name": "cpu", "container": "main", "target": {"type": "Utilization", "averageUtilization": 50}}
+
+
+@pytest.mark.parametrize(
+    ("metric", "idle", "wanted"),
+    [
+        (resource("cpu", averageUtilization=25), "0", 20),
+        (resource("cpu", averageValue="500m"), "100m", 25),
+        ({"type": "ContainerResource", "containerResource": OF_MAIN}, "0", 20),
+    ],
+)
+def test_the_needed_replicas_include_the_cpu_that_went_unserved(tmp_path, metric, idle, wanted):
+    """The peak is ten cores, and each target is half a core. Four pods at their limit ask for only eight replicas."""
+    web = deployment(replicas=4, resources={"limits": {"cpu": "1"}})
+    proxy = {"name": "proxy", "image": "proxy:1", "resources": {"requests": {"cpu": "1"}}}
+    web["spec"]["template"]["spec"]["containers"].append(proxy)
+    series = steps(("0s", 600), ("3m", 1000), ("8m", 600))
+    found = only(tmp_path, web, hpa(most=4, metrics=[metric]), series=series, idleCPU=idle)
+    assert (found.cause, found.fix) == ("load", f"raise maxReplicas from 4 to {wanted}")
+
+
 @pytest.mark.parametrize(("rate", "backlog", "wanted"), [(10, 0, 15), (4, 1000, 6)], ids=["arrivals", "an old backlog"])
 def test_a_queue_needs_replicas_for_its_arrivals_and_a_reserve(tmp_path, rate, backlog, wanted):
     """A pod finishes one message a second. The metric asks for far more, because the maximum lets messages pile up."""
