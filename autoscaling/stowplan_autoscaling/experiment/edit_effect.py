@@ -35,11 +35,14 @@ def effect_on(found: Finding, before: RunState, after: RunState, edited: Collect
     for other in after.findings:
         if _is_same(found, other) and (not subjects or subjects.intersection(other.objects)):
             return EditEffect("left", other)
+    is_catching_up = False
     for other in after.findings:
         is_near = is_broken(other) and not set(found.objects).isdisjoint(other.objects)
         if is_near and not has_trait(other, Trait.CHURN) and not is_in(other, before):
-            return EditEffect("moved", other)
-    if not is_in(found, before):
+            if not _is_catching_up(found, other):
+                return EditEffect("moved", other)
+            is_catching_up = True
+    if is_catching_up or not is_in(found, before):
         return EditEffect("unknown")
     if found.cost.monthly:
         # A node may stay for another cause, or for a timer that outlasts the run.
@@ -47,6 +50,15 @@ def effect_on(found: Finding, before: RunState, after: RunState, edited: Collect
         return EditEffect("fixed" if is_cheaper else "unknown")
     # A pod that has been Pending for only a part of the run is no finding, and may never get a node.
     return EditEffect("fixed" if subjects.isdisjoint(after.pending) else "unknown")
+
+
+def _is_catching_up(limit: Finding, left: Finding) -> bool:
+    """Return whether most of the load that an HPA's maximum held back is now served.
+
+    Saturated pods understate their load, so the HPA needs many steps to reach a higher maximum.
+    """
+    is_overload = limit.code == "hpa-at-max" and has_trait(left, Trait.OVERLOAD)
+    return is_overload and left.cost.unserved < limit.cost.unserved / 2
 
 
 def is_in(found: Finding, run: RunState) -> bool:
