@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 import json
-import math
 from collections.abc import Callable, Mapping, Sequence
 from dataclasses import dataclass, field, replace
 from functools import cache, partial
@@ -330,7 +329,7 @@ def _of_present_load(objects: Sequence[Object], change: Change | None, loaded: L
     spec: dict[str, Any] = dict(clock_spec(objects, change.objects if change else []))
     spec["kubelet"] = kubelet_spec({each.ref: each.value for each in loaded.of(*LONG_RUNNING)}, objects, {})
     if change:
-        spec["settle"] = duration(_settling_time(spec["kubelet"]) * (1 + _doublings(change)))
+        spec["settle"] = duration(_settling_time(spec["kubelet"]))
     if loaded.pools:
         spec["provider"] = _node_startup(objects, None, loaded) | _spot(DEFAULT_SPOT_RATE)
     return spec | manifests_spec(loaded)
@@ -437,13 +436,6 @@ def _settling_time(kubelet: Mapping[str, Any]) -> int:
     """Return the seconds that let the slowest application start before the run begins."""
     slowest = max((parse_duration(each["median"]) for each in kubelet.get("startups", ())), default=0)
     return max(_SETTLE, int(2 * (slowest + parse_duration(kubelet.get("containerStart", "0s"))) / 1e9))
-
-
-def _doublings(change: Change | None) -> int:
-    """Return how often a change doubles a load. Saturated pods understate it, so an HPA follows in many steps."""
-    alternatives = change.alternatives if change else ()
-    factors = [factor for alternative in alternatives for factor in alternative.load_factors.values()]
-    return round(math.log2(max([1.0, *factors])))
 
 
 def _node_startup(objects: Sequence[Object], history: History | None, loaded: LoadedSimulation) -> dict[str, Any]:

@@ -73,14 +73,3 @@ def test_the_first_limit_is_one_that_does_harm(tmp_path):
     options = "plan --example --set deploy/*/*:load=2x --seeds 1 -j1 --no-report -q --results"
     text = " ".join(CliRunner().invoke(cli, [*options.split(), str(tmp_path)]).output.split())
     assert "bookshop/storefront would stay at maxReplicas" in text.partition("First limit")[2].partition("Try")[0]
-
-
-def test_an_hpa_has_the_time_to_reach_a_multiplied_load(write):
-    """Pods at their CPU limit let the HPA grow by only a quarter in each step."""
-    web = workload(cpu="500m", replicas=2)
-    web["spec"]["template"]["spec"]["containers"][0]["resources"] = {"limits": {"cpu": "100m"}}
-    usage = {"type": "Resource", "resource": {"name": "cpu", "current": {"averageValue": "80m"}}}
-    write([web, {**HPA, "status": {"currentReplicas": 2, "desiredReplicas": 2, "currentMetrics": [usage]}}], [], [])
-    options = "plan --snapshot cluster.yaml --no-prometheus --seeds 1 -j1 --no-report -q --set load=8x"
-    done = CliRunner().invoke(cli, [*options.split(), "--set", "hpa/web:max=20"])
-    assert done.stdout.startswith("No harm found"), done.output
