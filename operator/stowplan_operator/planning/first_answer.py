@@ -2,78 +2,48 @@
 
 from __future__ import annotations
 
-from collections.abc import Collection
 from math import ceil
-from typing import Final, NamedTuple
+from typing import Final
 
 from msgspec.structs import replace
 
 from stowplan_autoscaling.edits.origins import rollouts_of
-from stowplan_autoscaling.experiment import ComparisonReport, Executor, LocalExecutor, Plan
+from stowplan_autoscaling.experiment import ComparisonReport, LocalExecutor, Plan
 from stowplan_autoscaling.experiment.aggregation.recorded_peaks import rebuilt_at_recorded_peaks
 from stowplan_autoscaling.experiment.aggregation.reviewing import review_of, without_runs
 from stowplan_autoscaling.experiment.confidence.coverage import changes_of
-from stowplan_autoscaling.experiment.executors.runner import Progress
-from stowplan_autoscaling.experiment.small_run.running import NeedsWholeClusterError
+from stowplan_autoscaling.experiment.executors.runner import Runner
+from stowplan_autoscaling.experiment.plan import FIRST_SEEDS
 from stowplan_autoscaling.loading.pools.group_objects import added_groups, group_names
 from stowplan_autoscaling.results.review import Review
 from stowplan_autoscaling.results.undo import read_undo
 
-from .question import Question
-from .quick import Gate, small_answer
+from .inquiry import Inquiry
 
 # A run needs this many CPU-seconds for each simulated hour, on the faster machine of docs/contributing/benchmarks.md.
 _SECONDS_PER_HOUR: Final = 0.5
 _SECONDS_PER_POD_HOUR: Final = 0.003
 
 
-class FirstAnswer(NamedTuple):
-    """What is known before the replay. `why_whole` says why that is not enough, and is empty if it is."""
-
-    report: ComparisonReport | None
-    why_whole: str = ""
-
-
-def first_answer(
-    question: Question, plan: Plan, results: str, executor: Executor, progress: Progress,
-    namespaces: Collection[str], *, is_shown: bool,
-) -> FirstAnswer:  # fmt: skip
-    """Return the answer of the static checks, the rebuilt cluster or the small run, whichever has one first.
-
-    Unless the answer `is_shown`, no time goes into a small run that cannot be enough.
-    """
-    harm = _proven_harm(question, plan, progress)
-    if harm is not None and not (question.quick and harm.why_whole):
-        return harm
-    try:
-        needs_price = harm is not None or not is_shown
-        return FirstAnswer(
-            small_answer(question, plan, results, executor, progress, namespaces, needs_price=needs_price)
-        )
-    except NeedsWholeClusterError as error:
-        return FirstAnswer(error.about_harm if harm is None else harm.report, str(error))
-
-
-def _proven_harm(question: Question, plan: Plan, progress: Progress) -> FirstAnswer | None:
-    """Return the answer about a single change if it fails a static check, or fails on the rebuilt cluster."""
-    if len(plan.loaded) != 2 or question.drills is not None:
-        return None
-    progress.step("checking the change", 0)
+def static_harm(plan: Plan) -> ComparisonReport | None:
+    """Return the answer about a single change if it fails a static check."""
     changed = changes_of(plan)
-    if (review := review_of(plan, changed)) is None:
+    (name,) = changed
+    review = review_of(plan, changed)
+    return _answer_of(review, plan, name) if review is not None and review.findings else None
+
+
+def rebuilt_harm(plan: Plan) -> ComparisonReport | None:
+    """Return the answer about a single change of a real cluster if it fails on the rebuilt cluster."""
+    if plan.first.spec.recording is None:
         return None
+    changed = changes_of(plan)
     ((name, changes),) = changed.items()
-    gate = Gate(question.fail_on, question.cost_limit)
-    if review.findings:
-        report = _answer_of(review, plan, name)
-        is_enough = gate.fails(report) or not (gate.fail_on or gate.limit)
-    elif (rebuilt := rebuilt_at_recorded_peaks(plan, name, changes)) and rebuilt.hanging:
-        compared = (rebuilt.rebuilt,) if rebuilt.rebuilt else ()
-        report = _answer_of(replace(review, findings=tuple(rebuilt.hanging), rebuilt=compared), plan, name)
-        is_enough = gate.fails(report)
-    else:
+    rebuilt = rebuilt_at_recorded_peaks(plan, name, changes)
+    if rebuilt is None or not rebuilt.hanging or (review := review_of(plan, changed)) is None:
         return None
-    return FirstAnswer(report, "" if is_enough else "the harm fails no gate")
+    compared = (rebuilt.rebuilt,) if rebuilt.rebuilt else ()
+    return _answer_of(replace(review, findings=tuple(rebuilt.hanging), rebuilt=compared), plan, name)
 
 
 def _answer_of(review: Review, plan: Plan, candidate: str) -> ComparisonReport:
@@ -84,7 +54,16 @@ def _answer_of(review: Review, plan: Plan, candidate: str) -> ComparisonReport:
     return replace(report, rollouts=rollouts_of(sides), node_groups=groups)
 
 
-def replay_seconds(pods: int, window: float, runs: int, executor: Executor) -> float:
-    """Return about how long a fast machine needs for some runs of a whole cluster, over `window` seconds each."""
+def replay_seconds(inquiry: Inquiry) -> float:
+    """Return about how long a fast machine needs for the runs of the whole cluster."""
+    question, executor = inquiry.question, inquiry.executor
+    window: float
+    if inquiry.steps is not None and inquiry.decided is not None:
+        pods, window = inquiry.steps.replay_size()
+        runs = len(inquiry.decided.candidates) * (question.seeds or FIRST_SEEDS)
+    else:
+        plan = inquiry.early_plan.plan
+        pods, window = len(plan.first.of("Pod")), plan.first.spec.duration / 1e9
+        runs = len(Runner(inquiry.results, plan.load, question.stop).missing(plan.runs))
     turns = ceil(runs / executor.jobs) if isinstance(executor, LocalExecutor) else 1
     return turns * window / 3600 * (_SECONDS_PER_HOUR + _SECONDS_PER_POD_HOUR * pods)

@@ -40,7 +40,7 @@ from stowplan_scheduler.plugins.registry import load_third_party
 from .proposal.change import Proposal, ProposedChange
 from .recorder import keep_recording
 from .sources import Cluster, Inputs, Report, Sources, silent
-from .without_runs import answer_from, remove_answer, write_answer
+from .without_runs import remove_answer
 
 _PRESENT_LOAD: Final = "the load is that of the snapshot, and no peak is known"
 _WITHOUT_HISTORY: Final = 3600
@@ -130,6 +130,7 @@ class Steps:
         self._inputs, self._results, self._lock, self._report = inputs, results, lock, report
         self._proposed = proposed
         self._kept = KeptFit(results)
+        self._is_narrow = False
         self._settings = Settings(
             source=inputs.snapshot or "the cluster",
             seeds=FIRST_SEEDS if seeds is None else seeds,
@@ -183,31 +184,10 @@ class Steps:
         pods = sum(value["kind"] == "Pod" for value in self._cluster.objects)
         return pods, _WITHOUT_HISTORY if self.sources.absence else self.sources.end - self.sources.start
 
-    def answer_or_write(
-        self, *, ends_at_harm: bool = False, needs_figures: bool = True, has_drills: bool = False,
-        keeps_recording: bool = True, narrows: bool = False,
-        on_decided: Callable[[ComparisonReport], None] | None = None,
-    ) -> ComparisonReport | Prepared:  # fmt: skip
-        """Write and return the comparison if the change needs no run, and the Simulation otherwise.
-
-        With `ends_at_harm`, a failed static check is answer enough. Drills always need the Simulation. With
-        `narrows`, the Simulation may serve only for a small run, and `write_whole` gives that of the whole cluster.
-        `on_decided` gets the answer of the review at once, if a Simulation is written only for its figures.
-        """
-        decided = None
-        if (review := self._deciding_review(ends_at_harm=ends_at_harm)) is not None:
-            has_base = review.diff is not None
-            is_enough = has_base or review.undo is not None or (ends_at_harm and review.findings) or not needs_figures
-            if is_enough and not has_drills:
-                return write_answer(self._proposed, review, self._results, self._lock)
-            decided = answer_from(self._proposed, review)
-            if on_decided is not None and not has_drills:
-                self._claim()
-                on_decided(decided)
-        if narrows and decided is None and not has_drills and (narrow := self._write_narrow()):
-            return narrow
-        written = self.write_whole(self._report, keeps_placement=has_drills, keeps_recording=keeps_recording)
-        return replace(written, decided=decided)
+    @property
+    def has_change(self) -> bool:
+        """Whether the proposal changes anything."""
+        return self._change is not None
 
     def write_whole(self, report: Report, *, keeps_placement: bool = False, keeps_recording: bool) -> Prepared:
         """Write the Simulation of the whole cluster, and keep what was read from Prometheus for the next question."""
@@ -222,7 +202,7 @@ class Steps:
         """Read the history, and write the Simulation. The patches have to wait until its loader accepts the change."""
         sources, cluster, change = self.sources, self._cluster, self._change
         sources.check_size(cluster)
-        self._claim()
+        self.claim()
         if self._early and (cost := sources.provisional_cost(cluster.objects, self._settings)):
             self._early(f"so far: {cost}")
         history, kept = self._history, self._kept
@@ -233,16 +213,17 @@ class Steps:
         remove_answer(Path(self._results), settings.seeds if change else 0)
         return self._written(self._results, files, history, settings)
 
-    def _write_narrow(self) -> Prepared | None:
+    def write_narrow(self, report: Report) -> Prepared | None:
         """Fit only the namespaces of the change, or return None if that cannot serve.
 
         The Simulation is not kept, and neither is its history: either would pass for that of the whole cluster.
         """
+        self._report = report
         sources, cluster, change = self.sources, self._cluster, self._change
         if change is None or not (namespaces := change.namespaces):
             return None
         sources.check_size(cluster)
-        self._claim()
+        self.claim()
         objects = self._proposed.described(cluster.objects)
         history = self._history if sources.recording else sources.read_history(self._report, objects, namespaces)
         if history is None:
@@ -251,11 +232,14 @@ class Steps:
         history = replace(history, namespaces=namespaces)
         files = fit_simulation(sources, cluster, history, change, settings, self._report)
         remove_answer(Path(self._results), settings.seeds)
+        self._is_narrow = True
         folder = self._lock.enter_context(TemporaryDirectory(prefix="stowplan-"))
         return replace(self._written(folder, files, history, settings), namespaces=namespaces)
 
     def remove_simulation(self) -> None:
-        """Remove the Simulation of an earlier question from the results, once a small run has answered this one."""
+        """Remove the Simulation of an earlier question from the results, if a narrow one has answered this one."""
+        if not self._is_narrow:
+            return
         files = {
             SIMULATION_FILE: HEADER + _NO_SIMULATION,
             NAME_FILE: self.sources.cluster_name.encode(errors="replace"),
@@ -273,9 +257,9 @@ class Steps:
             change=self._change, settings=settings, has_patches=self._proposed.has_patches,
         )  # fmt: skip
 
-    def _deciding_review(self, *, ends_at_harm: bool) -> Review | None:
+    def deciding_review(self, report: Report, *, ends_at_harm: bool) -> Review | None:
         """Return the review if the diff or the static checks answer the question."""
-        proposed = self._proposed
+        self._report, proposed = report, self._proposed
         knows_cluster = not proposed.ends_at_diff and self._consult_cluster()
         if not proposed.is_all_in_diff:
             return None
@@ -299,7 +283,8 @@ class Steps:
             self._proposed.warnings.append(f"only the manifests were compared: {error}")
             return False
 
-    def _claim(self) -> None:
+    def claim(self) -> None:
+        """Create the results directory, and lock it."""
         self._lock.enter_context(claimed(self._results))
         claim_directory(self._results)
 

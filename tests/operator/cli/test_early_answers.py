@@ -10,7 +10,7 @@ from contextlib import suppress
 
 import pytest
 
-from stowplan_operator.planning.driver import _Driver
+from stowplan_operator.planning import stages
 from stowplan_operator.planning.steps import Steps
 from support.commands import invoke
 from support.processes import CLI, environment
@@ -34,7 +34,7 @@ def interrupt(*_, **__):
 @pytest.fixture
 def plan(tmp_path, monkeypatch):
     """Return a function that plans on the example, and is interrupted where the whole cluster would run."""
-    monkeypatch.setattr(_Driver, "_run", interrupt)
+    monkeypatch.setattr(stages, "_compared", interrupt)
     return lambda *options, code: invoke("plan", "--example", "--results", tmp_path, "-j1", *options, code=code)
 
 

@@ -60,7 +60,7 @@ class Questions:
             steps = Steps(
                 inputs, str(self.root), proposed, lock, seeds=seeds, third_party={}, early=self.lines.append, **options
             )
-            return steps.answer_or_write()
+            return steps.write_whole(lambda *_: None, keeps_recording=True)
 
     def files(self):
         return {path: path.read_bytes() for path in self.root.rglob("*") if path.is_file()}
