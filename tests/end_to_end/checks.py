@@ -330,5 +330,7 @@ def test_a_live_question_reads_prometheus_for_a_review(cluster, executor, reposi
         patches = list(tmp_path.glob("patches/*_*.yaml"))
         assert patches
         for patch in patches:
-            words = shlex.split(patch.read_text().splitlines()[0].removeprefix("# kubectl "))
+            words = shlex.split(
+                patch.read_text().splitlines()[0].removeprefix("# kubectl ").removesuffix("--context CONTEXT")
+            )
             cluster.kubectl(*(str(patch) if word == patch.name else word for word in words), "--dry-run=server")

@@ -177,7 +177,9 @@ def test_a_job_gets_the_prices_and_a_workload_without_advice_has_its_requests(si
 def apply(site, folder):
     """Run the command in the first line of each patch."""
     for file in folder.glob("*_*.yaml"):
-        words = shlex.split(file.read_text().splitlines()[0].removeprefix("# kubectl "))
+        words = shlex.split(
+            file.read_text().splitlines()[0].removeprefix("# kubectl ").removesuffix("--context CONTEXT")
+        )
         site.bench.kubectl(*(str(file) if word == file.name else word for word in words))
 
 

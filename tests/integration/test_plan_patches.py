@@ -84,7 +84,7 @@ def edited(objects, arguments):
 def test_kubectl_and_kustomize_apply_the_patch_and_keep_what_was_redacted(kubectl, live, tmp_path, arguments):
     proposed(live, sets=arguments)[0].write_patches(str(tmp_path))
     (file,) = (tmp_path / "patches/proposed").glob("*_*.yaml")
-    command = shlex.split(file.read_text().splitlines()[0].removeprefix("# kubectl "))
+    command = shlex.split(file.read_text().splitlines()[0].removeprefix("# kubectl ").removesuffix("--context CONTEXT"))
     patched = json.loads(kubectl(*command[:-1], str(file), "--dry-run=server", "-o", "json"))
     assert [leaf.shown for leaf in changed_fields(edited(live, arguments), patched)] == []
     built = kustomized(tmp_path / "overlay", OBJECTS, "../patches/proposed")
@@ -112,7 +112,9 @@ def test_a_strategic_merge_equals_that_of_the_api_server(kubectl, live, pod):
 def run_commands(kubectl, folder):
     """Run the command in the first line of each patch."""
     for file in sorted(folder.glob("*_*.yaml")):
-        words = shlex.split(file.read_text().splitlines()[0].removeprefix("# kubectl "))
+        words = shlex.split(
+            file.read_text().splitlines()[0].removeprefix("# kubectl ").removesuffix("--context CONTEXT")
+        )
         kubectl(*(str(file) if word == file.name else word for word in words))
 
 

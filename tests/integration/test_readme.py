@@ -75,7 +75,7 @@ class Reader:
 
     def apply(self, folder):
         """Run the command in the first line of each patch."""
-        self.run(f"cd {folder}; sed -n 's/^# kubectl /kubectl /p' *.yaml | sh -e")
+        self.run(f"cd {folder}; sed -n 's/ --context CONTEXT$//; s/^# kubectl /kubectl /p' *.yaml | sh -e")
 
     def schedulers(self):
         pods = self.cluster.api.all("v1", "Pod", "images")

@@ -15,6 +15,7 @@ from stowplan_autoscaling.loading.changed_fields import SCHEDULER
 from stowplan_autoscaling.loading.manifests import Manifest
 from stowplan_autoscaling.loading.pools.group_objects import is_group_object
 from stowplan_autoscaling.loading.workloads.managers import place_to_edit
+from stowplan_autoscaling.text.kubectl import with_context
 from stowplan_autoscaling.text.one_line import one_line
 from stowplan_scheduler.config.schema import API_VERSION, CONFIGURATION_KIND
 
@@ -160,4 +161,5 @@ def _patch_command(manifest: Manifest, patch: Patch, path: str) -> bytes:
 
 
 def _command(*arguments: str) -> bytes:
-    return f"# kubectl {one_line(shlex.join(arguments))}\n".encode(errors="replace")
+    command = with_context(shlex.join(["kubectl", *arguments]))
+    return f"# {one_line(command)}\n".encode(errors="replace")

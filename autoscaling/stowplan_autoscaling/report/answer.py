@@ -22,6 +22,7 @@ from stowplan_autoscaling.text.blocks import (
     Table,
     size_of,
 )
+from stowplan_autoscaling.text.kubectl import with_context
 
 from .markup import Child, Markup, chip, key, legend, table, tag, text
 
@@ -172,7 +173,8 @@ def _command(command: str) -> Child:
     if not command:
         return None
     needs_input = command.startswith("stowplan ")
-    return [tag("code", command, class_="command"), tag("p", _NEEDS_INPUT, class_="note") if needs_input else None]
+    code = tag("code", with_context(command), class_="command")
+    return [code, tag("p", _NEEDS_INPUT, class_="note") if needs_input else None]
 
 
 def with_code(sentence: str) -> Child:

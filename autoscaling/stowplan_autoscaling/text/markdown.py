@@ -20,6 +20,7 @@ from .blocks import (
     Table,
     size_of,
 )
+from .kubectl import with_context
 from .one_line import one_line
 
 _LONGEST: Final = 1000
@@ -66,7 +67,7 @@ def escaped(text: str) -> str:
 def _unfolded(block: Block, most: int) -> str:
     if isinstance(block, Paragraph):
         text = f"**{escaped(block.text)}**" if block.role == "headline" else escaped(block.text)
-        return f"{text}\n\n    {one_line(block.command)}" if block.command else text
+        return f"{text}\n\n    {one_line(with_context(block.command))}" if block.command else text
     body = _body(block, most if isinstance(block, Table) else min(most, block.most or most))
     return f"**{escaped(block.title)}**\n\n{body}" if block.title else body
 
@@ -98,7 +99,7 @@ def _findings(block: FindingList, most: int) -> str:
         lines = [_item(line) for line in card.public_lines]
         if card.command:
             # Nothing within a line can end an indented code block.
-            lines.append(f"\n      {one_line(card.command)}")
+            lines.append(f"\n      {one_line(with_context(card.command))}")
         if lines:
             parts.append("\n".join(lines))
     if len(block.findings) > most:
@@ -112,7 +113,7 @@ def _list(listing: Listing, most: int) -> str:
         lines.append(f"- {escaped(item)}")
         if command:
             # Nothing within a line can end an indented code block.
-            lines.append(f"\n      {one_line(command)}\n")
+            lines.append(f"\n      {one_line(with_context(command))}\n")
     if len(listing.items) > most:
         lines.append(f"- and {len(listing.items) - most:,} more")
     return "\n".join(lines)

@@ -20,6 +20,7 @@ from pathlib import Path
 from typing import Any, Final
 from urllib.parse import quote
 
+from .contexts import local_contexts
 from .exec_plugin import ExecPlugin, PluginError
 from .proxies import proxy_for
 
@@ -230,7 +231,8 @@ class _Kubeconfig(_Source):
 
     def __init__(self, paths: str, context: str | None) -> None:
         self._paths = paths
-        self._context = context
+        # The official client would take the current context of the last file, and kubectl takes that of the first.
+        self._context = context if context is not None else local_contexts(paths).current
         self.what = f"kubeconfig {paths}"
         with _told(self.what):
             _, self._active, cluster, user = self._read()

@@ -22,12 +22,12 @@ from stowplan_operator.planning.driver import answered
 from stowplan_operator.planning.question import Listener, Question
 
 from .application import INTERRUPTED, BadInput, Failure, reader_may_leave
-from .example import RECORDING, example_directory
 from .options.gate import GATE_FAILED, gate_exit_code
 from .options.types import check_parquet
 from .output.documents import print_document
 from .output.early_answer import heading, replay_line
 from .output.progress import FASTER_READING, FASTER_REPLAY, FASTER_SIMULATION, Display, Report, progress, say
+from .printed_commands import PrintedCommands
 from .stopping import Stop, stop_on_signals
 
 if TYPE_CHECKING:
@@ -50,10 +50,8 @@ class Showing:
     with_report: bool = True
     parquet: bool = False
     require_limits: bool = False
-    input_options: Sequence[str] = ()
-    """The options that name the cluster and its history. Only the terminal shows them, as pages are shared."""
-    price_options: Sequence[str] = ()
-    """Those of them that name files which a recording does not hold."""
+    commands: PrintedCommands | None = None
+    """How commands name the cluster and its history. Only the terminal shows that, as pages are shared."""
     is_quick: bool = False
     change_files: Sequence[str] | None = None
     """The options that name the files of the change, or None if a suggested command cannot repeat the change."""
@@ -207,9 +205,9 @@ class _Terminal(Listener):
         from stowplan_autoscaling.fitting.output import DATA
 
         quiet, root = self.showing.quiet, Path(written.source).parent
-        if written.recording:
-            again = ["--snapshot", written.recording, *self.showing.price_options]
-            self.showing = replace(self.showing, input_options=again)
+        commands = self.showing.commands
+        if commands and written.recording and commands.keep(written.recording):
+            again = commands.source_options("plan")
             say(f"kept what was read; to ask again without Prometheus, use {shlex.join(again)}", quiet=quiet)
         say(f"wrote {written.source}, which `stowplan compare -f` runs again offline", quiet=quiet)
         if (pools := root / DATA / POOLS_FILE).exists():
@@ -419,7 +417,8 @@ def _listed(report: ComparisonReport, showing: Showing) -> set[str]:
 
 def _plan_options(showing: Showing) -> Sequence[str]:
     """Return the options that a suggested `stowplan plan` repeats."""
-    return [*showing.input_options, "--quick"] if showing.is_quick else showing.input_options
+    options = showing.commands.source_options("plan") if showing.commands else []
+    return [*options, "--quick"] if showing.is_quick else options
 
 
 def _asked(showing: Showing, root: str) -> Asked:
@@ -427,11 +426,11 @@ def _asked(showing: Showing, root: str) -> Asked:
     from stowplan_autoscaling.experiment.wording.repeating import Asked, GivenChange
 
     change = None if showing.change_files is None else GivenChange(showing.change_files, showing.sets)
-    asked = Asked(_plan_options(showing), change, showing.files, showing.undo, drill_options=showing.input_options)
-    if "--example" in showing.input_options:
-        # `drill --example` is another cluster.
-        others = [option for option in showing.input_options if option != "--example"]
-        asked = replace(asked, drill_options=["--snapshot", str(example_directory() / RECORDING), *others])
+    asked = Asked(_plan_options(showing), change, showing.files, showing.undo)
+    if commands := showing.commands:
+        asked = replace(
+            asked, drill_options=commands.source_options("drill"), tune_options=commands.source_options("tune")
+        )
     if showing.has_patches:
         from .written_patches import written_patches
 
@@ -447,7 +446,7 @@ def _show(report: ComparisonReport, showing: Showing, root: str, page: str) -> N
 
         if showing.details:
             asked = _asked(showing, root)
-            print_comparison(report, sys.stdout, root, page, options=asked.options, asked=asked)
+            print_comparison(report, sys.stdout, root, page, asked.options, asked, showing.commands)
         else:
             paths = {"map" if report.nodes else "report": page} if page else {"results": root}
             _print_screen(report, showing, root, sys.stdout, paths)
@@ -472,7 +471,7 @@ def _print_screen(report: ComparisonReport, showing: Showing, root: str, file: I
         patches = fix_patches(report, root)
     asked = _asked(showing, root)
     answer = answer_of(report, options=asked.options, patches=patches, asked=asked)
-    print_answer(answer, file, paths)
+    print_answer(answer, file, paths, commands=showing.commands)
 
 
 def _show_drills(report: DrillReport, showing: Showing) -> None:

@@ -167,10 +167,12 @@ def drill(ctx: click.Context, /, **options: Any) -> None:
 
     from .options.repeating import repeated_options
 
-    repeated = {"example", *INPUT_NAMES, *_OF_CHANGE, "only", *_OF_DRILLS} - {"sets"}
-    options["arguments"] = (*options["kinds"], *repeated_options(ctx, repeated))
+    repeated = {*_OF_CHANGE, "only", *_OF_DRILLS} - {"sets"}
+    options["arguments"] = repeated_options(ctx, repeated)
 
     relax_collector()
     from .drill_run import run_drill
+    from .printed_commands import PrintedCommands
 
-    ctx.exit(run_drill(options, [flag for name, flag in given_options(ctx).items() if name in of_cluster]))
+    commands = PrintedCommands(ctx, INPUT_NAMES)
+    ctx.exit(run_drill(options, commands, [flag for name, flag in given_options(ctx).items() if name in of_cluster]))

@@ -40,13 +40,14 @@ from .output.answer import print_answer
 from .output.documents import print_document
 from .output.progress import progress, say
 from .plan_run import inputs_of, planning_errors, prepare
+from .printed_commands import PrintedCommands
 from .stopping import stop_on_signals
 
 _GRACE: Final = 5.0
 """For so many seconds a second interrupt does not cut the answer off. `timeout` sends each signal twice."""
 
 
-def run_drill(options: Mapping[str, Any], of_cluster: Sequence[str]) -> int:
+def run_drill(options: Mapping[str, Any], commands: PrintedCommands, of_cluster: Sequence[str]) -> int:
     """Run the command with its parsed options, and return the exit code. Raises BadInput, Failure.
 
     `of_cluster` has the flags that were given and that mean nothing for a Simulation.
@@ -63,7 +64,7 @@ def run_drill(options: Mapping[str, Any], of_cluster: Sequence[str]) -> int:
     can_repeat = not (is_own_simulation or proposal.base or proposal.migrate or is_piped)
     with ExitStack() as lock:
         if source is None:
-            written = prepare(lock, inputs_of(options), results, proposal, seeds=options["seeds"], quiet=quiet)
+            written = prepare(lock, commands.inputs(options), results, proposal, seeds=options["seeds"], quiet=quiet)
             source, originals = written.source, written.originals
             del written
         elif proposal.sets or proposal.patches:
@@ -84,15 +85,16 @@ def run_drill(options: Mapping[str, Any], of_cluster: Sequence[str]) -> int:
                     return stop.exit_code
                 report = stopped.report
         failures = tripped(report.statuses(), options["fail_on"])
+        arguments = (*options["kinds"], *commands.source_options("drill"), *options["arguments"])
         asked = Asked(
             results,
-            arguments=options["arguments"] if can_repeat else None,
+            arguments=arguments if can_repeat else None,
             sets=proposal.sets,
             fails_gate=bool(failures),
             multiplies_load=any(target_and_key(argument)[1] == LOAD for argument in proposal.sets),
             is_own_example=is_own_example,
         )
-        _print(report, options, asked)
+        _print(report, options, asked, commands)
         if not options["no_report"] and not report.is_interrupted:
             with planning_errors(results):
                 write_page(report, results, asked)
@@ -122,13 +124,13 @@ def _edited_example(
     return written.source, written.originals, False
 
 
-def _print(report: DrillReport, options: Mapping[str, Any], asked: Asked) -> None:
+def _print(report: DrillReport, options: Mapping[str, Any], asked: Asked, commands: PrintedCommands) -> None:
     results = options["results"]
     has_page = not options["no_report"] and not report.is_interrupted
     paths = {"report": str(Path(results, PAGE))} if has_page else {"results": str(Path(results))}
     with reader_may_leave():
         if options["output"] == "table":
-            print_answer(answer_of(report, asked), sys.stdout, paths, details=options["details"])
+            print_answer(answer_of(report, asked), sys.stdout, paths, details=options["details"], commands=commands)
         elif options["output"] == "markdown":
             click.echo(markdown(answer_of(report)).encode(), nl=False)
         else:

@@ -231,13 +231,12 @@ def plan(ctx: click.Context, /, **options: Any) -> None:
 
     # This comes first, as imports take most of the time of a change that needs no run.
     relax_collector()
-    from .options.repeating import repeated_options
     from .plan_start import run_plan
+    from .printed_commands import PrintedCommands
 
     check_executor(ctx, options["jobs"], options["executor"])
     if options["example"]:
         options["snapshot"] = example_recording(ctx, EXCLUDED_BY_EXAMPLE)
         if _needs_example_change(options):
             options["files"] = (example_change(quiet=options["quiet"]),)
-    options["input_options"] = repeated_options(ctx, ["example", *INPUT_NAMES])
-    ctx.exit(run_plan(options))
+    ctx.exit(run_plan(options, PrintedCommands(ctx, INPUT_NAMES)))

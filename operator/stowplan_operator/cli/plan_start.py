@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Mapping
 from dataclasses import fields
 from pathlib import Path
-from typing import TYPE_CHECKING, Any
+from typing import Any
 
 import click
 
@@ -19,25 +19,17 @@ from stowplan_operator.planning.question import Question
 
 from .comparison_run import BadFile, Showing, ask, executor_of
 from .configurations import third_party_plugins
-
-if TYPE_CHECKING:
-    from stowplan_operator.planning import Inputs
+from .printed_commands import PrintedCommands
 
 
-def run_plan(options: Mapping[str, Any]) -> int:
+def run_plan(options: Mapping[str, Any], commands: PrintedCommands) -> int:
     """Runs the command with its parsed options, and returns the exit code."""
     if options["executor"] is not None:
         # A bad address is refused before minutes go into reading the history.
         executor_of(options["executor"], options["jobs"])
-
-    def inputs() -> Inputs:
-        from .plan_run import inputs_of
-
-        return inputs_of(options)
-
     proposal = Proposal(**{field.name: options[field.name] for field in fields(Proposal)})
     question = Question(
-        about=inputs,
+        about=lambda: commands.inputs(options),
         results=options["results"],
         third_party=third_party_plugins(),
         proposal=proposal,
@@ -52,16 +44,11 @@ def run_plan(options: Mapping[str, Any]) -> int:
         tries_small_edits=options["details"] or options["output"] == "json",
         executor=lambda: executor_of(options["executor"], options["jobs"]),
     )
-    price_options = []
-    for name in ("prices", "catalog"):
-        if options[name] is not None:
-            price_options += [f"--{name}", options[name]]
     showing = Showing(
         output=options["output"],
         details=options["details"],
         with_report=not options["no_report"],
-        input_options=options.get("input_options", ()),
-        price_options=price_options,
+        commands=commands,
         is_quick=options["quick"],
         files=()
         if options.get("example")

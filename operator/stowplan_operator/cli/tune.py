@@ -18,8 +18,8 @@ from .plan import INPUT_NAMES, history_option, history_seconds, input_options
 
 _SETTINGS = ("cpu", "memory", "hpa", "consolidation", "families", "scheduler")
 _REPEATED = (
-    "example", "file", *INPUT_NAMES, "lookback", "only", "skip", "keep", "repairs", "lower_limits", "tolerance",
-    "allowed", "margin", "max_target", "min_replicas",
+    "file", "lookback", "only", "skip", "keep", "repairs", "lower_limits", "tolerance", "allowed", "margin",
+    "max_target", "min_replicas",
 )  # fmt: skip
 """A command that the answer suggests repeats these options."""
 
@@ -180,7 +180,9 @@ def tune(ctx: click.Context, /, **options: Any) -> None:
     if (options["example"] or options["quick"]) and "trials" not in given and "budget" not in given:
         options["trials"] = 0
     from .options.repeating import repeated_options
+    from .printed_commands import PrintedCommands
     from .tune_run import run_tune
 
     options["repeated_options"] = repeated_options(ctx, _REPEATED)
-    ctx.exit(run_tune(options, has_history="history" in given, has_budget="budget" in given))
+    commands = PrintedCommands(ctx, INPUT_NAMES)
+    ctx.exit(run_tune(options, commands, has_history="history" in given, has_budget="budget" in given))

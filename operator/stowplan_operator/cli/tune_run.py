@@ -40,14 +40,15 @@ from .merge_into import checked_targets, log_merge, merge_advice, warn_of_result
 from .output.answer import print_answer
 from .output.documents import print_document
 from .output.progress import FASTER_READING, FASTER_REPLAY, Display, Report, progress, say
-from .plan_run import inputs_of, planning_errors
+from .plan_run import planning_errors
+from .printed_commands import PrintedCommands
 from .stopping import Stop, stop_on_signals
 
 _FEWEST_STEPS: Final = 4
 """An answer needs today's run, a validation, another one after advice was dropped, and some slack."""
 
 
-def run_tune(options: Mapping[str, Any], *, has_history: bool, has_budget: bool) -> int:
+def run_tune(options: Mapping[str, Any], commands: PrintedCommands, *, has_history: bool, has_budget: bool) -> int:
     """Run the command with its parsed options, and return the exit code. The flags tell which options were given."""
     deadline = math.inf if options["trials"] is not None else time.monotonic() + options["budget"] / 1e9
     executor, root = executor_of(options["executor"], options["jobs"]), Path(options["results"])
@@ -61,7 +62,7 @@ def run_tune(options: Mapping[str, Any], *, has_history: bool, has_budget: bool)
     with ExitStack() as lock:
         terminal = _Terminal(lock, left if has_budget else lambda: math.inf, quiet=quiet, is_quick=options["quick"])
         question = Question(
-            about=partial(inputs_of, options) if options["file"] is None else options["file"],
+            about=partial(commands.inputs, options) if options["file"] is None else options["file"],
             results=str(root),
             third_party=third_party_plugins(),
             seeds=options["seeds"],
@@ -94,7 +95,7 @@ def run_tune(options: Mapping[str, Any], *, has_history: bool, has_budget: bool)
                     warn_of_results(merge, [str(root)])
         finally:
             # The advice is worth reading even if it cannot be merged.
-            _print(result, merge, options)
+            _print(result, merge, options, commands)
             if not options["no_report"]:
                 with _errors(root):
                     write_page(result, root)
@@ -152,7 +153,7 @@ def _errors(root: Path) -> Iterator[None]:
         raise Failure(f"--executor: {error}") from None
 
 
-def _print(result: TuningReport, merge: Merge | None, options: Mapping[str, Any]) -> None:
+def _print(result: TuningReport, merge: Merge | None, options: Mapping[str, Any], commands: PrintedCommands) -> None:
     root = Path(options["results"])
     with reader_may_leave():
         if options["output"] == "table":
@@ -160,12 +161,12 @@ def _print(result: TuningReport, merge: Merge | None, options: Mapping[str, Any]
             paths = {"patches": str(root / PATCHES_FOLDER)} if has_patches else {"results": str(root)}
             if (root / COMPARISON_FILE).exists() and not options["no_report"]:
                 paths["report"] = str(root / REPORT_PAGE)
-            command = shlex.join(["stowplan", "tune", *options["repeated_options"]])
+            command = shlex.join(["stowplan", "tune", *commands.source_options("tune"), *options["repeated_options"]])
             if merge is not None and (has_patches or merge.changed):
                 answer = merge_answer(merge, result)
             else:
                 answer = answer_of(result, command, offers_merge=has_patches and not options.get("merge_into"))
-            print_answer(answer, sys.stdout, paths, details=options["details"])
+            print_answer(answer, sys.stdout, paths, details=options["details"], commands=commands)
         elif options["output"] == "markdown":
             click.echo(markdown(answer_of(result)).encode(), nl=False)
         elif options["output"] == "csv":

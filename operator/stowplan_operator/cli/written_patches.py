@@ -9,6 +9,7 @@ from stowplan_autoscaling.edits.component import KUSTOMIZATION
 from stowplan_autoscaling.edits.folders import PATCHES_FOLDER, UNDO_FOLDER, named_components
 from stowplan_autoscaling.edits.groups.steps import SCRIPT_FILE
 from stowplan_autoscaling.experiment.wording.repeating import WrittenPatches
+from stowplan_autoscaling.text.kubectl import UNKNOWN_CONTEXT
 
 
 def written_patches(results: str) -> dict[str, WrittenPatches]:
@@ -18,8 +19,16 @@ def written_patches(results: str) -> dict[str, WrittenPatches]:
         folder = Path(results, PATCHES_FOLDER, name)
         files = [file for file in folder.glob("*") if file.is_file() and file.name != KUSTOMIZATION]
         # A patch has its own command in its first line. Several may need an order, so they get none.
-        first = files[0].read_text(errors="replace").partition("\n")[0] if len(files) == 1 else ""
-        command = f"(cd {shlex.quote(str(folder))} && {first[2:]})" if first.startswith("# kubectl ") else ""
+        command = _command_in(files[0]) if len(files) == 1 else ""
         script = SCRIPT_FILE if folder / SCRIPT_FILE in files else ""
         written[name] = WrittenPatches(str(folder), str(Path(results, UNDO_FOLDER, name)), command, script)
     return written
+
+
+def _command_in(patch: Path) -> str:
+    """Return a patch's command for the working folder, or "". The printer adds the context."""
+    first = patch.read_text(errors="replace").partition("\n")[0]
+    if not first.startswith("# kubectl "):
+        return ""
+    words = shlex.split(first.removeprefix("# ").removesuffix(shlex.join(UNKNOWN_CONTEXT)))
+    return shlex.join(patch.as_posix() if word == patch.name else word for word in words)

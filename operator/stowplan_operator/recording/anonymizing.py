@@ -37,6 +37,7 @@ def anonymized(contents: Contents) -> Contents:
         listing=replace(contents.listing, notes=[]),
         histories=[_history(each, names, label_keys) for each in contents.histories],
         usage=usage,
+        server_digest="",
     )
 
 

@@ -41,3 +41,5 @@ class Contents:
     """None in the recording that `plan` keeps, because only `tune` reads this."""
     is_generated: bool = False
     """A generated recording describes no real cluster, so it does not age."""
+    server_digest: str = ""
+    """This finds the cluster's context in a kubeconfig. It is empty if the objects are from a dump."""

@@ -69,6 +69,8 @@ class Index(Header, kw_only=True):
     windows: Annotated[list[Window], Meta(min_length=1)]
     usage: StoredUsage | None
     generated: bool = False
+    server: str = ""
+    """The SHA-256 digest of the API server's address."""
 
 
 class ObjectList(Struct):

@@ -62,12 +62,14 @@ class Recording:
     """An opened recording, whose latest window is from `start` to `end`. Every method raises InputError."""
 
     def __init__(self, path: str) -> None:
-        self._path = path
+        self.path = path
         self._archive = self._open()
         self._index = self._read_index()
         self.start, self.end = self._index.windows[0].start, self._index.windows[0].end
         self.lookback = self._index.usage.lookback if self._index.usage else self.end - self.start
         self.taken = self._index.taken
+        self.has_usage = self._index.usage is not None
+        self.server_digest = self._index.server
 
     def objects(self) -> list[Object]:
         """Return the objects of the snapshot."""
@@ -150,9 +152,9 @@ class Recording:
         limit = limit_or(_MOST_UNPACKED)
         too_large = self._error(f"is larger than {limit:,} bytes unpacked, the limit; --max-input changes it")
         try:
-            if Path(self._path).stat().st_size > limit:
+            if Path(self.path).stat().st_size > limit:
                 raise too_large
-            data = Path(self._path).read_bytes()
+            data = Path(self.path).read_bytes()
         except OSError as error:
             raise self._error(f"cannot be read: {error.strerror}") from None
         if data.startswith(_GZIP):
@@ -241,4 +243,4 @@ class Recording:
         return self._error(f"the recording is damaged ({one_line(cause[:200])}): copy it again, or record again")
 
     def _error(self, message: str) -> InputError:
-        return InputError(self._path, "", "", message)
+        return InputError(self.path, "", "", message)

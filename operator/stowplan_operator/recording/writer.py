@@ -27,6 +27,7 @@ def write_recording(contents: Contents, out: IO[bytes]) -> None:
             version=__version__,
             taken=contents.taken,
             generated=contents.is_generated,
+            server=contents.server_digest,
             forbidden=contents.listing.forbidden,
             absent=contents.listing.absent,
             notes=contents.listing.notes,

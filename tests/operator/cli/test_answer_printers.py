@@ -60,7 +60,7 @@ def test_a_pipe_gets_the_card_as_plain_text():
         "            has no memory limit.",
         '   Cluster  "Liveness probe <failed>"',
         "   Next     Read the log with `kubectl logs`.",
-        "            kubectl logs -n shop api-0",
+        "            kubectl logs -n shop api-0 --context CONTEXT",
     ]
 
 
@@ -74,7 +74,7 @@ def test_a_terminal_gets_the_verdict_in_colour_unless_no_color_is_set(monkeypatc
 def test_markdown_never_has_the_quote(options):
     comment = markdown(Answer("plan", [FindingList([CARD], **options)]))
     assert "- **Why:** Container app" in comment
-    assert "\n\n      kubectl logs -n shop api-0" in comment
+    assert "\n\n      kubectl logs -n shop api-0 --context CONTEXT" in comment
     assert "Liveness" not in comment
 
 

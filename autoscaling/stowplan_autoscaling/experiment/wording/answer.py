@@ -67,8 +67,9 @@ def answer_of(
     """
     report = RealNames(report.rollouts).view(report)
     if is_about_cluster(report):
+        asked = asked or Asked(options, tune_options=options)
         return with_group_names(
-            cluster_answer(narrowed(report), options, with_costs=with_costs, patches=patches, details=details),
+            cluster_answer(narrowed(report), asked, with_costs=with_costs, patches=patches, details=details),
             report.node_groups,
         )
     if is_about_manifests(report):

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import re
 import shlex
 from collections.abc import Mapping, Sequence
 from dataclasses import dataclass, field
@@ -13,6 +14,8 @@ from stowplan_autoscaling.results.report import Finding, FixEdit
 from .finding_cards import Patches, edit_command
 
 _POOLS: Final = ("nodepool", "nodegroup")
+_RESOURCE_PATH: Final = re.compile(r"\bcontainers\[([^]]+)\]\.resources\.(.+)")
+_BOUNDS: Final = {"minReplicas": "min", "maxReplicas": "max"}
 
 
 class GivenChange(NamedTuple):
@@ -47,6 +50,8 @@ class Asked:
     patches: Mapping[str, WrittenPatches] = field(default_factory=dict)
     drill_options: Sequence[str] | None = None
     """These name the same cluster for `drill`, if `options` do not."""
+    tune_options: Sequence[str] = ()
+    """These name the same cluster for `tune`, which reads more history."""
 
     def command(self, *words: str) -> str:
         """Return a command with the same cluster and the same change, or "" if none can repeat the change."""
@@ -68,16 +73,34 @@ def command_with_change(
 
 def set_options_beside(edits: Sequence[FixEdit], sets: Sequence[str]) -> list[str]:
     """Return the --set options for those values that the edits do not replace."""
-    words = []
+    corrected = {argument for edit in edits for argument in _corrected_by(edit, sets)}
+    return [word for argument in sets if argument not in corrected for word in ("--set", argument)]
+
+
+def _corrected_by(edit: FixEdit, sets: Sequence[str]) -> list[str]:
+    """Return the values of --set for the field that an edit sets, however they spell its key."""
+    edited, container = _short_key(edit.key)
+    # In a group that no autoscaler scales, min and max are both its size.
+    keys = {"size", "min", "max"} if edited == "size" else {edited}
+    by_container: dict[str, list[str]] = {}
     for argument in sets:
         target, key = target_and_key(argument)
-        edited = {edit.key for edit in edits if _may_name(target, Key.parse(edit.object))}
-        if "size" in edited:
-            # In a group that no autoscaler scales, min and max are both its size.
-            edited |= {"min", "max"}
-        if key not in edited:
-            words += ["--set", argument]
-    return words
+        key, name = _short_key(key)
+        if key in keys and _may_name(target, Key.parse(edit.object)):
+            by_container.setdefault(name, []).append(argument)
+    # A key without a name is accepted only where there is one container.
+    return by_container.get(container) or by_container.get("", [])
+
+
+def _short_key(key: str) -> tuple[str, str]:
+    """Return "cpu" and "app" for cpu@app, for requests.cpu@app, and for the path of that field."""
+    # An answer from the diff alone must not wait for this import.
+    from stowplan_autoscaling.edits.setters import ALIASES
+
+    word, _, name = key.removeprefix("spec.").partition("@")
+    if path := _RESOURCE_PATH.search(key):
+        name, word = path.groups()
+    return (ALIASES | _BOUNDS).get(word, word), name
 
 
 def target_and_key(argument: str) -> tuple[str, str]:

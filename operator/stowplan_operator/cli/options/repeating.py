@@ -17,9 +17,15 @@ _NANOS: Final = 10**9
 
 def repeated_options(ctx: click.Context, names: Collection[str]) -> tuple[str, ...]:
     """Return those of the named options that are on the command line. Whatever may be a secret becomes "..."."""
+    return spelled_options(ctx, given_options(ctx).keys() & names)
+
+
+def spelled_options(ctx: click.Context, names: Collection[str]) -> tuple[str, ...]:
+    """Return those of the named options that have a value, even if it is from the settings file."""
     words = []
-    for name, flag in given_options(ctx).items():
-        value = ctx.params[name]
+    for option in ctx.command.params:
+        name, flag = option.name or "", option.opts[-1]
+        value = ctx.params.get(name)
         if name not in names or value is None:
             continue
         if isinstance(value, bool):
@@ -43,7 +49,8 @@ def _texts(name: str, value: Any) -> list[str]:
         case "labels" | "allowed":
             return [f"{label}={text}" for label, text in value.items()]
         case "headers":
-            return ["..." for _ in value]
+            # The name of a tenant is no credential.
+            return [header if header.lower().startswith("x-scope-orgid:") else "..." for header in value]
         case "prometheus_url" if "@" in value or "?" in value:
             return ["..."]
         case _:

@@ -6,7 +6,7 @@ import re
 from collections.abc import Mapping, Sequence
 from dataclasses import replace
 from textwrap import wrap
-from typing import IO, Final, TypeGuard
+from typing import IO, TYPE_CHECKING, Final, TypeGuard
 
 from rich.text import Text
 
@@ -23,9 +23,13 @@ from stowplan_autoscaling.text.blocks import (
     Table,
     size_of,
 )
+from stowplan_autoscaling.text.kubectl import UNKNOWN_CONTEXT, with_context
 from stowplan_autoscaling.text.one_line import one_line, shortened, shortened_apart
 
 from .console import console_of
+
+if TYPE_CHECKING:
+    from stowplan_operator.cli.printed_commands import PrintedCommands
 
 WIDTH: Final = 80
 
@@ -50,13 +54,23 @@ _WRITTEN: Final = {
 _ROLES: Final = {"headline": "bold", "plain": "", "note": "dim"}
 
 
-def print_answer(answer: Answer, file: IO[str], paths: Mapping[str, str], *, details: bool = False) -> None:
+def print_answer(
+    answer: Answer,
+    file: IO[str],
+    paths: Mapping[str, str],
+    *,
+    details: bool = False,
+    commands: PrintedCommands | None = None,
+) -> None:
     """Print the answer, and then the `paths` that were written, by kind. With `details`, nothing is left out."""
     console = console_of(file)
     has_blocks = console.is_terminal and not console.options.ascii_only
-    layout = _Layout(console.width, details=details, has_blocks=has_blocks)
+    kubectl_options = commands.kubectl_options() if commands else UNKNOWN_CONTEXT
+    layout = _Layout(console.width, kubectl_options, details=details, has_blocks=has_blocks)
     # Paths are not wrapped, so that they can be copied.
     written = [Text(one_line(_WRITTEN[name].format(path)), "dim") for name, path in paths.items() if path]
+    if commands and commands.context:
+        written.insert(0, Text(one_line(f"This answer is about the context {commands.context}.")))
     if details:
         lines = [line for block in answer.filled for line in layout.lines(block, None)]
     else:
@@ -71,7 +85,8 @@ def print_answer(answer: Answer, file: IO[str], paths: Mapping[str, str], *, det
 class _Layout:
     """This class turns blocks into lines of a given width."""
 
-    def __init__(self, width: int, *, details: bool, has_blocks: bool = False) -> None:
+    def __init__(self, width: int, kubectl_options: Sequence[str], *, details: bool, has_blocks: bool = False) -> None:
+        self._kubectl_options = kubectl_options
         self._bar_signs = AS_BLOCKS if has_blocks else {}
         self._terminal_width = width
         self._width = min(width, WIDTH)
@@ -110,7 +125,7 @@ class _Layout:
             colour = _TONES[block.badge.tone] if block.badge and block.role == "headline" else ""
             lines = self._wrapped(block.text, f"{_ROLES[block.role]} {colour}".strip())
             if block.command:
-                lines.append(Text(one_line(block.command), "cyan"))
+                lines.append(Text(self._command(block.command), "cyan"))
             return [Text(), *lines] if block.is_apart else lines
         if isinstance(block, FindingList):
             cards = enumerate(block.findings[:most], block.first_number)
@@ -122,7 +137,7 @@ class _Layout:
             for item, command in block.first(most):
                 body += self._wrapped(f"- {item}", indent=2)
                 if command:
-                    body.append(Text(f"    {one_line(command)}", "cyan"))
+                    body.append(Text(f"    {self._command(command)}", "cyan"))
         elif block.is_plain:
             body = self._plain_table(block, block.first(most))
         elif any(column.kind == "text" for column in block.columns):
@@ -140,6 +155,9 @@ class _Layout:
             else:
                 body.append(Text(f"and {total - most:,} more, which --details shows", "dim"))
         return [Text(), title, *body] if block.title else [Text(), *body]
+
+    def _command(self, command: str) -> str:
+        return one_line(with_context(command, self._kubectl_options))
 
     def _wrapped(self, text: str, style: str = "", indent: int = 0) -> list[Text]:
         glued = _BEFORE_UNIT.sub(_GLUE, _plain(text))
@@ -167,7 +185,7 @@ class _Layout:
         for line in card.lines:
             lines += self._hanging(Text(margin + f"{line.label} ".ljust(_LABEL), "dim"), line.text)
         if card.command:
-            lines.append(Text(margin + " " * _LABEL + one_line(card.command), "cyan"))
+            lines.append(Text(margin + " " * _LABEL + self._command(card.command), "cyan"))
         return lines
 
     def _plain_table(self, table: Table, rows: Sequence[Sequence[Cell]]) -> list[Text]:

@@ -13,6 +13,7 @@ from stowplan_autoscaling.experiment.wording.answer import answer_of
 from stowplan_autoscaling.experiment.wording.details import goal_blocks, metric_blocks, setting_blocks
 from stowplan_autoscaling.experiment.wording.repeating import Asked
 from stowplan_autoscaling.text.blocks import Block, Cell, Column, Listing, Table
+from stowplan_operator.cli.printed_commands import PrintedCommands
 
 from .answer import print_answer
 from .sparklines import sparkline, sparks_of
@@ -27,12 +28,13 @@ def print_comparison(
     page: str = "",
     options: Sequence[str] = (),
     asked: Asked | None = None,
+    commands: PrintedCommands | None = None,
 ) -> None:
     """Print the whole answer, then the details. `root` has the results, and `page` is the HTML report or ""."""
     answer = answer_of(report, options=options, details=True, asked=asked)
     details = _details(RealNames(report.rollouts).view(report), sparks_of(file)) if report.seeds else []
     paths = {"results": root, "report": page}
-    print_answer(replace(answer, blocks=[*answer.blocks, *details]), file, paths, details=True)
+    print_answer(replace(answer, blocks=[*answer.blocks, *details]), file, paths, details=True, commands=commands)
 
 
 def _details(report: ComparisonReport, sparks: str) -> list[Block]:

@@ -1,0 +1,114 @@
+"""Choose the options with which a printed command reaches the cluster that was asked about."""
+
+from __future__ import annotations
+
+import os
+from collections.abc import Collection, Mapping
+from contextlib import suppress
+from typing import TYPE_CHECKING, Any, Final, Literal
+
+import click
+
+from stowplan_autoscaling.inputs.errors import InputError
+from stowplan_autoscaling.text.kubectl import UNKNOWN_CONTEXT
+from stowplan_operator.api.contexts import local_contexts
+
+from .example import RECORDING, example_directory
+from .options.repeating import repeated_options, spelled_options
+
+if TYPE_CHECKING:
+    from stowplan_operator.planning import Inputs
+    from stowplan_operator.recording import Recording
+
+CommandName = Literal["plan", "tune", "drill"]
+
+_BESIDE_RECORDING: Final = ("prices", "catalog", "scheduler_config")
+"""These options still count when a recording takes the place of the live sources."""
+
+
+class PrintedCommands:
+    """The sources and the context of the running command. `names` are its parameters that name the sources."""
+
+    def __init__(self, ctx: click.Context, names: Collection[str]) -> None:
+        self._ctx = ctx
+        self._names = set(names) - {"context", "kubeconfig"}
+        self._given: Recording | None = None
+        self._kept: Recording | None = None
+        self.context: str | None = ctx.params["context"]
+
+    def inputs(self, options: Mapping[str, Any]) -> Inputs:
+        """Return the sources to read, and settle their context, since another one may be current later."""
+        from stowplan_operator.recording import Recording, is_recording
+
+        from .plan_run import inputs_of
+
+        if options["snapshot"] is None:
+            if self.context is None:
+                self.context = local_contexts(options["kubeconfig"]).current
+            return inputs_of({**options, "context": self.context})
+        if is_recording(options["snapshot"]):
+            # A damaged recording is reported when its cluster is read.
+            with suppress(InputError):
+                self._given = Recording(options["snapshot"])
+                self.context = self._context_of(self._given)
+        return inputs_of(options)
+
+    def keep(self, path: str) -> bool:
+        """Take the recording that `plan` has kept, and return whether another plan can use it."""
+        from stowplan_operator.recording import Recording
+
+        # It may be larger than --max-input allows.
+        with suppress(InputError):
+            self._kept = Recording(path)
+        return self._kept is not None and self._may_name_kept(self._kept, "plan")
+
+    def _cluster_options(self) -> list[str]:
+        """Return --context and --kubeconfig, as far as they are known."""
+        words = ["--context", self.context] if self.context else []
+        kubeconfig = self._ctx.params["kubeconfig"]
+        # The variable may have been set for this command alone, and many files call their context "default".
+        if self.context and not kubeconfig and os.pathsep not in os.environ.get("KUBECONFIG", ""):
+            kubeconfig = os.environ.get("KUBECONFIG")
+        return [*words, "--kubeconfig", kubeconfig] if kubeconfig else words
+
+    def kubectl_options(self) -> list[str]:
+        """Return the options that select the cluster, with a placeholder if its context is not known."""
+        return self._cluster_options() if self.context else [*UNKNOWN_CONTEXT, *self._cluster_options()]
+
+    def source_options(self, command: CommandName) -> list[str]:
+        """Return the options with which a command reads the same cluster. They hold no credentials."""
+        is_same_command = command == self._ctx.command.name
+        beside = spelled_options(self._ctx, _BESIDE_RECORDING)
+        if self._ctx.params["example"]:
+            # `drill --example` is another cluster, and `tune --example` takes no prices.
+            if is_same_command or (command == "tune" and not beside):
+                return ["--example", *beside]
+            return ["--snapshot", str(example_directory() / RECORDING), *beside]
+        if self._kept is not None and self._may_name_kept(self._kept, command):
+            return ["--snapshot", self._kept.path, *self._cluster_options(), *beside]
+        if command == "tune" and not is_same_command:
+            return self._options_with_usage()
+        return [*self._cluster_options(), *repeated_options(self._ctx, self._names)]
+
+    def _options_with_usage(self) -> list[str]:
+        """Return the sources for `tune`, which needs weeks of usage, whatever `plan` has read."""
+        names, params = self._names - {"history", "no_prometheus"}, self._ctx.params
+        if self._given is not None and not self._given.has_usage:
+            return [*self.kubectl_options(), *repeated_options(self._ctx, names - {"snapshot"})]
+        words = [*self._cluster_options(), *repeated_options(self._ctx, names)]
+        is_dump = params["snapshot"] is not None and self._given is None
+        if is_dump and not (self._cluster_options() or params["prometheus_url"] or params["prometheus_service"]):
+            words += ["--prometheus-url", "URL"]
+        return words
+
+    def _may_name_kept(self, recording: Recording, command: CommandName) -> bool:
+        """Return whether the kept recording has all that the command would read from the live sources."""
+        return command != "tune" or recording.has_usage
+
+    def _context_of(self, recording: Recording) -> str | None:
+        """Return the one local context of the recorded server. --context settles it if there are none or several."""
+        digests = local_contexts(self._ctx.params["kubeconfig"]).digests if recording.server_digest else {}
+        matching = [name for name, digest in digests.items() if digest == recording.server_digest]
+        if not matching or self.context in matching:
+            return self.context
+        return matching[0] if len(matching) == 1 else None
