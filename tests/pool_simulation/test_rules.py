@@ -332,6 +332,17 @@ def test_a_paused_target_is_left_alone_until_it_resumes(target, demand):
     assert world.run(200, lambda: len(world.nodes) == demand // 4)
 
 
+@pytest.mark.parametrize(
+    ("denied", "nodes"), [("machinedeployments", 1), ("machinedeployments/scale", 0), ("machines", 0)]
+)
+def test_a_pool_starts_without_the_permission_for_its_target_but_needs_the_others(denied, nodes):
+    world = World()
+    world.denied, world.demand = {denied}, 4
+    world.pool(mode="Scale")
+    world.run(60)
+    assert len(world.nodes) == nodes
+
+
 def test_a_pool_that_may_not_read_its_target_runs_and_is_degraded_by_a_node_that_stays():
     """Roles from before the pause was honoured grant only the scale subresource."""
     world = grown("Scale", 1)

@@ -62,6 +62,8 @@ class World:
         self.scale = {"metadata": {"resourceVersion": "1"}, "spec": {"replicas": 0}, "status": {"selector": "a=b"}}
         self.target = {"metadata": {}}
         """The MachineDeployment; None if RBAC forbids reading it."""
+        self.denied = set()
+        """The resources that an access review denies, such as machinedeployments/scale."""
         self.is_cluster_api_running = True
         self.demand = 0
         self.boot = 25
@@ -217,7 +219,9 @@ class World:
     def _answer(self, method, path, query, body):
         match method, path[2:]:
             case "POST", [_, _, "selfsubjectaccessreviews"]:
-                return 201, {"status": {"allowed": True}}
+                asked = body["spec"]["resourceAttributes"]
+                resource = "/".join(filter(None, (asked["resource"], asked.get("subresource"))))
+                return 201, {"status": {"allowed": resource not in self.denied}}
             case "GET", [*_, "configmaps", "stowplan-pools"]:
                 return (404, {}) if self.paused is None else (200, {"data": {"paused": self.paused}})
             case "GET", ["v1", "pods"]:
