@@ -18,6 +18,7 @@ import click
 from stowplan_autoscaling.text.one_line import one_line
 from stowplan_scheduler import __version__
 
+from .completion import offer_file_names
 from .options.full_help import wants_full_help
 
 INTERRUPTED = 130
@@ -76,6 +77,8 @@ class Application(click.Group):
         command = getattr(import_module(source.module), cmd_name)
         if not isinstance(command, click.Command):
             raise TypeError(f"{source.module}.{cmd_name} is not a click command")
+        if ctx.resilient_parsing:
+            offer_file_names(command)
         return command
 
     def format_commands(self, ctx: click.Context, formatter: click.HelpFormatter) -> None:

@@ -20,3 +20,15 @@ def completion(ctx: click.Context, shell: str) -> None:
     script = get_completion_class(shell)
     assert script is not None
     click.echo(script(ctx.find_root().command, {}, "stowplan", "_STOWPLAN_COMPLETE").source())
+
+
+def offer_file_names(command: click.Command) -> None:
+    """Let the shell complete file names for arguments, and for options whose help shows a file or a folder."""
+    for param in command.params:
+        takes_path = (param.metavar or "").endswith(("FILE", "DIR", "FOLDER", "PATH"))
+        if param.type is click.STRING and (takes_path or isinstance(param, click.Argument)):
+            # The readers check the path, and word its errors.
+            param.type = click.Path(readable=False)
+    if isinstance(command, click.Group):
+        for subcommand in command.commands.values():
+            offer_file_names(subcommand)

@@ -37,8 +37,12 @@ def fail_on_option(conditions: Sequence[str] = OF_COMPARISONS) -> Callable[[Comm
                 raise click.BadParameter(f'"{each}" is not one of {", ".join(conditions)}', ctx, param)
         return chosen
 
+    def complete(ctx: click.Context, param: click.Parameter, typed: str) -> list[str]:
+        before, comma, last = typed.rpartition(",")
+        return [before + comma + condition for condition in conditions if condition.startswith(last)]
+
     return click.option(
-        "--fail-on", cls=_FailOnOption, multiple=True, callback=parse, metavar="LIST",
+        "--fail-on", cls=_FailOnOption, multiple=True, callback=parse, shell_complete=complete, metavar="LIST",
         help=f"Exit with {GATE_FAILED} if the result is one of these, separated by commas: {', '.join(conditions)}.",
     )  # fmt: skip
 
