@@ -33,6 +33,8 @@ REPOSITORY = Path(__file__).resolve().parent.parent
 
 # Tables take their width from it, and readline exports it to the processes that run tests in parallel.
 os.environ.pop("COLUMNS", None)
+# No test may use the Prometheus or the prices of the developer's own settings.
+os.environ["STOWPLAN_CONFIG"] = os.devnull
 # The programs that tests start are short-lived. Idle BLAS threads and Go's garbage collector would only cost CPU time.
 os.environ.setdefault("OPENBLAS_NUM_THREADS", "1")
 os.environ.setdefault("GOGC", "300")

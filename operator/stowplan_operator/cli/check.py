@@ -7,9 +7,10 @@ from typing import Any
 import click
 
 from .options.live import cluster_options, prometheus_options
+from .options.settings import ClusterCommand, announce_settings
 
 
-@click.command(short_help="run a scaling test: apply load, then assert PromQL with deadlines")
+@click.command(cls=ClusterCommand, short_help="run a scaling test: apply load, then assert PromQL with deadlines")
 @click.option("-f", "--file", required=True, metavar="FILE", help="The ScalingTest.")
 @cluster_options
 @prometheus_options
@@ -46,4 +47,5 @@ def check(ctx: click.Context, /, file: str, junit: str | None, dry_run: bool, ke
 
     from .check_run import run_check
 
+    announce_settings(ctx)
     ctx.exit(run_check(file, PrometheusSource(**source), junit=junit, dry_run=dry_run, keep=keep))

@@ -10,7 +10,7 @@ import click
 from .compare import OUTPUTS, check_executor, executor_option
 from .example import example_recording
 from .options.gate import fail_on_option
-from .options.groups import GroupedCommand
+from .options.settings import ClusterCommand
 from .options.types import duration, folder, given_options, max_input_option
 from .plan import (
     EXCLUDED_BY_EXAMPLE,
@@ -45,7 +45,7 @@ def _ramp(ctx: click.Context, param: click.Parameter, value: str) -> int:
     return nanos
 
 
-@click.command(cls=GroupedCommand, short_help="rehearse a lost zone, an upgrade or more traffic")
+@click.command(cls=ClusterCommand, short_help="rehearse a lost zone, an upgrade or more traffic")
 @click.argument(
     "kinds", nargs=-1, type=click.Choice(("zone", "node", "spot", "upgrade", "traffic")), metavar="[DRILL]..."
 )

@@ -11,8 +11,8 @@ import click
 from .compare import OUTPUTS, by_option, check_executor, executor_option
 from .example import example_change, example_recording
 from .options.gate import fail_on_option, max_cost_increase_option
-from .options.groups import GroupedCommand
 from .options.live import Command, cluster_options, prometheus_options
+from .options.settings import ClusterCommand
 from .options.types import duration as duration_option
 from .options.types import folder as folder_option
 from .options.types import labels as labels_option
@@ -121,7 +121,7 @@ def _needs_example_change(options: dict[str, Any]) -> bool:
     return not any(options[name] for name in ("quick", "only", "by"))
 
 
-@click.command(cls=GroupedCommand, short_help="show costs and problems, or predict a change")
+@click.command(cls=ClusterCommand, short_help="show costs and problems, or predict a change")
 @click.option(
     "--example", is_flag=True,
     help="Replay the bundled, generated recording; needs no cluster. A bundled change is planned, unless you give "

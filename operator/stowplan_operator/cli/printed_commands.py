@@ -15,6 +15,7 @@ from stowplan_operator.api.contexts import local_contexts
 
 from .example import RECORDING, example_directory
 from .options.repeating import repeated_options, spelled_options
+from .options.settings import announce_settings
 
 if TYPE_CHECKING:
     from stowplan_operator.planning import Inputs
@@ -42,6 +43,7 @@ class PrintedCommands:
 
         from .plan_run import inputs_of
 
+        announce_settings(self._ctx)
         if options["snapshot"] is None:
             if self.context is None:
                 self.context = local_contexts(options["kubeconfig"]).current

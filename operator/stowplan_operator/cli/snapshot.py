@@ -15,8 +15,8 @@ import click
 from stowplan_autoscaling.text.one_line import one_line
 
 from .application import BadInput, Failure
-from .options.groups import GroupedCommand
 from .options.live import connection_of
+from .options.settings import ClusterCommand, announce_settings
 from .options.types import given_options, max_input_option
 from .output.progress import progress
 from .plan import history_seconds, input_options
@@ -31,7 +31,7 @@ def _seconds(ctx: click.Context, param: click.Parameter, value: str | None) -> i
 
 
 @click.command(
-    cls=GroupedCommand, short_help="save the cluster and its history to a file, read-only", params=_SOURCE_OPTIONS[::-1]
+    cls=ClusterCommand, short_help="save the cluster and its history to a file, read-only", params=_SOURCE_OPTIONS[::-1]
 )
 @click.argument("file", metavar="FILE")
 @click.option(
@@ -77,6 +77,7 @@ def snapshot(ctx: click.Context, /, file: str, **options: Any) -> None:
         if is_recording(options["snapshot"]):
             options["history"] = DEFAULT_HISTORY
     if options["history"] is not None:
+        announce_settings(ctx)
         _write_recording(file, options)
         return
     for name, flag in given_options(ctx).items():

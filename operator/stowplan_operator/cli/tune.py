@@ -9,8 +9,8 @@ import click
 
 from .compare import OUTPUTS
 from .example import example_recording
-from .options.groups import GroupedCommand
 from .options.merge import merge_options
+from .options.settings import ClusterCommand
 from .options.types import duration as duration_option
 from .options.types import folder as folder_option
 from .options.types import given_options, max_input_option
@@ -54,7 +54,7 @@ def _allowed(ctx: click.Context, param: click.Parameter, values: tuple[str, ...]
     return found
 
 
-@click.command(cls=GroupedCommand, short_help="repair requests that are too low, and find settings that cost less")
+@click.command(cls=ClusterCommand, short_help="repair requests that are too low, and find settings that cost less")
 @click.option(
     "--example", is_flag=True,
     help="Tune the bundled, generated recording; needs no cluster. Implies --trials 0, unless you "

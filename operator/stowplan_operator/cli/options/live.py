@@ -32,7 +32,8 @@ def cluster_options(command: Command) -> Command:
 _PROMETHEUS_OPTIONS = (
     click.option(
         "--prometheus-url", metavar="URL", envvar="STOWPLAN_PROMETHEUS_URL",
-        help="The query API. Default: found by its Service labels, and reached through the API server.",
+        help="The query API. Default: STOWPLAN_PROMETHEUS_URL, or the context's entry in "
+        "~/.config/stowplan/config.yaml. Otherwise it is found by its Service labels, through the API server.",
     ),
     click.option("--prometheus-service", metavar="NS/NAME:PORT", help="Use this Service through the API server."),
     click.option("--prometheus-token-file", metavar="FILE", help="A bearer token. Or set STOWPLAN_PROMETHEUS_TOKEN."),
