@@ -20,6 +20,7 @@ from stowplan_autoscaling.inputs.errors import InputError
 from stowplan_autoscaling.inputs.formats.atomic import replacing
 from stowplan_autoscaling.text.terms import Term
 from stowplan_autoscaling.tuning.usage import DAY
+from stowplan_operator.api.contexts import server_digest
 from stowplan_operator.recording import Contents, Usage, write_recording
 
 from .sources import Cluster, Inputs, Report, Sources, silent
@@ -54,6 +55,7 @@ def record(inputs: Inputs, lookback: int | None = None, report: Report = silent)
     usage = sources.read_long_history(days.first, report, histories[days.typical].rate_window)
     return Contents(
         taken=_taken(sources, cluster),
+        server_digest=_server_digest(sources),
         objects=cluster.objects,
         listing=cluster.listing,
         histories=[with_owners(cluster.objects, history) for history in histories.values()],
@@ -65,6 +67,7 @@ def keep_recording(sources: Sources, cluster: Cluster, history: History, results
     """Write what `plan` has read into its results directory, and return the path. Raises OSError."""
     contents = Contents(
         taken=_taken(sources, cluster),
+        server_digest=_server_digest(sources),
         objects=cluster.objects,
         listing=cluster.listing,
         histories=[history],
@@ -87,6 +90,15 @@ def recorded_window(contents: Contents) -> tuple[History, list[str]]:
         length = duration(latest.end - usage.days.first)
         warnings.append(f"{Term.LOOKBACK}: there is at most {length} of usage, not {duration(usage.lookback)}")
     return covered, warnings
+
+
+def _server_digest(sources: Sources) -> str:
+    """Return the digest of the API server that the objects are from, or "" for a dump."""
+    if sources.recording is not None:
+        return sources.recording.server_digest
+    if sources.snapshot is None and sources.connection is not None:
+        return server_digest(sources.connection.server)
+    return ""
 
 
 def _taken(sources: Sources, cluster: Cluster) -> int:
