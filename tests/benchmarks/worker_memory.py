@@ -56,7 +56,7 @@ def unique_pod(number):
     return msgspec.convert({"metadata": metadata, "spec": spec}, Pod)
 
 
-def churn(nodes):
+def churn(nodes, make_pod=unique_pod, alive=RUNNING_PODS):
     """Bind one new pod and delete the oldest at each step. Yield the worker's machine."""
     measures = Measures(WorkerMetrics(), time.monotonic_ns)
     machine = WorkerMachine(
@@ -75,7 +75,7 @@ def churn(nodes):
     machine.lead(1, 0, 0)
     running = deque()
     for number in count():
-        now, pod = number * 100 * MILLISECOND, unique_pod(number)
+        now, pod = number * 100 * MILLISECOND, make_pod(number)
         machine.changed(Changed("ADDED", None, pod), now)
         node_name = f"node-{number % nodes}"
         if pod.spec.scheduler_name in machine.settings.active:
@@ -84,7 +84,7 @@ def churn(nodes):
             node_name = bind.node
         running.append(replace(pod, spec=replace(pod.spec, node_name=node_name)))
         machine.changed(Changed("MODIFIED", pod, running[-1]), now)
-        if len(running) > RUNNING_PODS:
+        if len(running) > alive:
             machine.changed(Changed("DELETED", running.popleft(), None), now)
         yield machine
 

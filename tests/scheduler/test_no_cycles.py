@@ -13,7 +13,11 @@ COUNT_GARBAGE = """
 import gc
 from stowplan_operator.bench.measure import place, prepared
 from stowplan_operator.bench.workloads import WORKLOADS
+from stowplan_scheduler import scheduler as core
+from stowplan_scheduler.framework.memo import Memo
 
+# So small a memo drops entries all the time, and with them the states of plugins.
+core.Memo = lambda **_: Memo(max_bytes=5000)
 gc.disable()
 for workload, (_, make_pod) in WORKLOADS.items():
     scheduler = prepared(workload, 120, 0)

@@ -30,6 +30,7 @@ from stowplan_autoscaling.supply.cluster_autoscaler.static_autoscaler import Sta
 from stowplan_autoscaling.supply.cluster_autoscaler.taints import TaintConfig
 from stowplan_autoscaling.supply.cluster_autoscaler.templates import TemplateProvider
 from stowplan_autoscaling.supply.loops.pool_rules import EMPTY, UNDERUTILIZED, FilteredActuator, Nodes
+from stowplan_operator.worker.settings import COUNTER_BYTES, MEMO_BYTES_PER_PROFILE, REMEMBERED_COUNTER_SHARES
 from stowplan_scheduler.framework.pod_info import PodInfo
 from stowplan_scheduler.objects import Node
 
@@ -129,6 +130,9 @@ class Engine:
         observation.dirty.update(observation.nodes)
         context = ExpanderContext(priorities=_priorities(ranks))
         new = StaticAutoscaler(options, groups, observation, now=now, expander_context=context)
+        new.snapshot.profile.memo.max_bytes = MEMO_BYTES_PER_PROFILE
+        counters = new.snapshot.cluster.table.counters
+        counters.max_bytes, counters.max_remembered = COUNTER_BYTES, REMEMBERED_COUNTER_SHARES
         new.scale_down.actuator = actuator = FilteredActuator(options, new.table, new.snapshot, observation)
         actuator.admit = self._admit
         if self._autoscaler is not None:

@@ -14,7 +14,7 @@ from stowplan_scheduler.config import KubeSchedulerConfiguration
 DEFAULT_MAX_BINDS: int = 32
 """Beyond about 32 binds in flight the API server's latency grows and its throughput does not."""
 
-# Tighter bounds on the core's caches than a simulation has, so that a worker stays within its pod's memory request.
+# Tighter bounds on the core's caches than a simulation has, so that workers and pools stay within their requests.
 MEMO_BYTES_PER_PROFILE: int = 12 << 20
 COUNTER_BYTES: int = 32 << 20
 REMEMBERED_COUNTER_SHARES: int = 50_000

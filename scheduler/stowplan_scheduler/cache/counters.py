@@ -12,7 +12,7 @@ from __future__ import annotations
 
 import weakref
 from collections import OrderedDict
-from collections.abc import Callable, Hashable, Iterable, Iterator, Mapping
+from collections.abc import Callable, Hashable, Iterable, Iterator, Mapping, Sequence
 from operator import attrgetter
 from typing import TYPE_CHECKING
 
@@ -57,6 +57,10 @@ MOST_MOVES = 64
 MEASURE_EVERY = 256
 """Counters grow with the nodes and with new domains: after so many new ones all are measured again."""
 
+SWEEP_EVERY = 64
+_ENTRIES_PER_ADDITION = 128
+"""A sweep follows 64 new counters or shapes, and one more for every 128 entries that the last sweep had to read."""
+
 
 class Channel:
     """One topology key of a counter. `sums[code]` belongs to the domain with that label code; `sums[0]` stays 0.
@@ -89,8 +93,10 @@ class TopologyCounter:
         "_node_version",
         "_topology_version",
         "alive",
+        "asked_by",
         "channels",
         "eligible",
+        "is_idle",
         "layout",
         "number",
         "selected",
@@ -123,6 +129,10 @@ class TopologyCounter:
         self.layout = 0
         """How many moves of the rows it has followed; see `CounterRegistry`."""
         self.alive = True
+        self.asked_by = ""
+        """The UID of the pod that last asked for it."""
+        self.is_idle = False
+        """Whether it has not been used since the last sweep."""
         self._contribution = contribution
         self._eligible_fn = eligible
         self.eligible: Bools | None = None
@@ -320,6 +330,7 @@ class CounterRegistry:
         "_moves",
         "_recent",
         "_remembered",
+        "_until_sweep",
         "max_bytes",
         "max_remembered",
     )
@@ -335,6 +346,7 @@ class CounterRegistry:
         self._remembered = 0
         self._index = CounterIndex()
         self._made = 0
+        self._until_sweep = SWEEP_EVERY
         # What was measured last, and the counters made since.
         self._bytes = 0
         self._layout = 0
@@ -348,6 +360,7 @@ class CounterRegistry:
         if counter is None:
             counter = make()
             self._made += 1
+            self._until_sweep -= 1
             counter.number = self._made
             counter.layout = self._layout
             self._by_key[key] = counter
@@ -362,6 +375,7 @@ class CounterRegistry:
     def used(self, counter: TopologyCounter) -> TopologyCounter:
         """The same counter, refreshed and marked as used."""
         self._recent.move_to_end(counter.number)
+        counter.is_idle = False
         if counter.layout != self._layout:
             self._follow(counter)
         counter.refresh()
@@ -389,7 +403,30 @@ class CounterRegistry:
             interested = interested + newer
             self._remembered += len(newer) + (0 if key in self._interested else 1)
             self._interested[key] = (self._made, interested)
+            if not seen:
+                self._until_sweep -= 1
         return interested
+
+    def sweep(self, infos: Sequence[NodeInfo]) -> None:
+        """Now and then, drop what was kept for pods that are on none of these nodes.
+
+        Otherwise the counter of a Job that has ended would be told of every later pod.
+        """
+        if self._until_sweep > 0:
+            return
+        shape_by_uid = {pod.uid: pod.shape.number for info in infos for pod in info.pods}
+        shapes = set(shape_by_uid.values())
+        self._interested = {key: known for key, known in self._interested.items() if key // 2 in shapes}
+        ended = [counter for counter in self if counter.is_idle and counter.asked_by not in shape_by_uid]
+        for counter in ended:
+            self._drop(counter.number)
+        if ended:
+            self._unlist_dropped()
+        for counter in self:
+            counter.is_idle = True
+        self._remembered = sum(1 + len(shares) for _, shares in self._interested.values())
+        entries = len(infos) + len(shape_by_uid) + self._remembered
+        self._until_sweep = SWEEP_EVERY + entries // _ENTRIES_PER_ADDITION
 
     def move_rows(self, previous: Int64s) -> None:
         """The table was rearranged."""
@@ -427,12 +464,19 @@ class CounterRegistry:
         while len(self._recent) > 1 and (
             self._bytes > self.max_bytes * 7 // 8 or len(self._by_key) > MAX_COUNTERS * 7 // 8
         ):
-            _, key = self._recent.popitem(last=False)
-            dropped = self._by_key.pop(key)
-            dropped.alive = False
-            self._bytes -= dropped.nbytes
-        # A dropped counter must not be told any more.
+            self._drop(next(iter(self._recent)))
         self._forget()
+        self._unlist_dropped()
+
+    def _drop(self, number: int) -> None:
+        dropped = self._by_key.pop(self._recent.pop(number))
+        dropped.alive = False
+        self._bytes -= dropped.nbytes
+
+    def _unlist_dropped(self) -> None:
+        """Stop telling the dropped counters about pods."""
+        for _, shares in self._interested.values():
+            shares[:] = [share for share in shares if share[0].alive]
         self._index = CounterIndex()
         for counter in self._by_key.values():
             self._index.add(counter)
@@ -468,11 +512,37 @@ class CounterHandle:
         # Weak, so that a counter which the registry drops is freed.
         self._counter: weakref.ref[TopologyCounter] | None = None
 
-    def get(self, table: NodeTable) -> TopologyCounter:
-        """The counter, refreshed."""
+    def get(self, table: NodeTable, pod: PodInfo) -> TopologyCounter:
+        """Return the counter, refreshed. No sweep drops it while the pod that asked last is on a node."""
         counter = None if self._counter is None else self._counter()
         if counter is None or not counter.alive or counter.table is not table:
             counter = table.counters.get(self._key, lambda: self._make(table))
             self._counter = weakref.ref(counter)
-            return counter
-        return table.counters.used(counter)
+        else:
+            table.counters.used(counter)
+        counter.asked_by = pod.uid
+        return counter
+
+
+class SubjectHandle:
+    """A handle for a counter of the other pods' affinity terms that select one shape of pod.
+
+    The counter gets only those labels of the shape that some term reads, so the pods of many Jobs can share it.
+    """
+
+    __slots__ = ("_handle", "_make", "_term_keys")
+
+    def __init__(self, make: Callable[[Labels], CounterHandle]) -> None:
+        """`make` returns the handle for a pod that has exactly the given labels."""
+        self._make = make
+        self._term_keys: frozenset[str] = frozenset()
+        self._handle: CounterHandle | None = None
+
+    def get(self, table: NodeTable, pod: PodInfo) -> TopologyCounter:
+        """Return the counter, refreshed."""
+        keys = table.locations.term_keys
+        if self._handle is None or keys is not self._term_keys:
+            self._term_keys = keys
+            labels = sorted((key, value) for key, value in pod.shape.labels.items() if key in keys)
+            self._handle = self._make(tuple(labels))
+        return self._handle.get(table, pod)

@@ -225,6 +225,7 @@ class NodeTable:
                     self._locations.note(change.info, change.pods)
         if self._locations is not None and self._locations.is_outdated:
             self._locations = None
+        self.counters.sweep(self.infos)
         self.rows.trim()
 
     @property

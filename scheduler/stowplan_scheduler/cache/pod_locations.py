@@ -24,6 +24,8 @@ class PodLocations:
         self.labelled: defaultdict[Label, set[NodeInfo]] = defaultdict(set)
         self.directed: defaultdict[Label | None, set[NodeInfo]] = defaultdict(set)
         """The key None stands for terms that name no label."""
+        self.term_keys: frozenset[str] = frozenset()
+        """The label keys that the affinity terms of the pods read."""
         self._room = _SLACK + 2 * sum(len(info.pods) for info in infos)
         for info in infos:
             self.note(info, [(pod, 1) for pod in info.pods])
@@ -42,3 +44,5 @@ class PodLocations:
                     self.labelled[label].add(info)
                 for named in pod.shape.directed:
                     self.directed[named].add(info)
+                if not self.term_keys.issuperset(pod.shape.term_keys):
+                    self.term_keys = self.term_keys.union(pod.shape.term_keys)

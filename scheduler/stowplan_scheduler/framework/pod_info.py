@@ -111,6 +111,7 @@ class PodShape:
         "required_anti_affinity",
         "score",
         "template",
+        "term_keys",
         "unparsed",
     )
 
@@ -142,6 +143,8 @@ class PodShape:
         terms += self.preferred_affinity + self.preferred_anti_affinity
         self.directed: tuple[tuple[str, str] | None, ...] = tuple(_last(t.query.wanted) for t in terms)
         """A label of the pods that each term means; None for a term that names none."""
+        self.term_keys = tuple(requirement.key for term in terms for requirement in term.query.requirements)
+        """The label keys of other pods that the terms read."""
         self.affinity_error: str = lists.error_text()
         self.unparsed = frozenset(lists.errors)
         """Names of the lists of terms that do not parse; they count as empty."""

@@ -55,22 +55,22 @@ class _Wanted:
         self._uses = Counter(images)
         self._count = count
         self._total_nodes = -1
-        self._by_code: CodeValues[ImageSet] = CodeValues(partial(self._score, 1))
+        self._by_code: CodeValues[ImageSet] = CodeValues(partial(_score, self._uses, count, 1))
 
     def scores(self, view: NodeView) -> Scores:
         table = view.table
         if table.size != self._total_nodes:
             # The number of nodes is no property of the node; it moves with the layout, and so does every answer.
             self._total_nodes = table.size
-            self._by_code = CodeValues(partial(self._score, table.size))
+            self._by_code = CodeValues(partial(_score, self._uses, self._count, table.size))
         return self._by_code.at(table.image_sets, table.images[view.rows])
 
-    def _score(self, total_nodes: int, held: ImageSet) -> int:
-        uses = self._uses
-        present = (
-            uses[name] * _scaled_size(size, num_nodes, total_nodes) for name, size, num_nodes in held if name in uses
-        )
-        return _priority(sum(present), self._count)
+
+def _score(uses: Counter[str], count: int, total_nodes: int, held: ImageSet) -> int:
+    present = (
+        uses[name] * _scaled_size(size, num_nodes, total_nodes) for name, size, num_nodes in held if name in uses
+    )
+    return _priority(sum(present), count)
 
 
 def _scaled_size(size: int, num_nodes: int, total_nodes: int) -> int:

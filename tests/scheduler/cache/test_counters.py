@@ -12,6 +12,7 @@ import pytest
 from hypothesis import HealthCheck, given, settings
 from hypothesis import strategies as st
 
+from stowplan_operator.bench.measure import place
 from stowplan_scheduler.cache import counters
 from stowplan_scheduler.cache.counters import Contribution, TopologyCounter
 from stowplan_scheduler.cache.node_info import NodeInfo
@@ -78,6 +79,7 @@ def test_dropped_counters_are_made_anew(history: History) -> None:
     with pytest.MonkeyPatch.context() as patch:
         patch.setattr(counters, "MAX_COUNTERS", 4)
         patch.setattr(counters, "MAX_REMEMBERED", 6)
+        patch.setattr(counters, "SWEEP_EVERY", 1)
         Recounted(history, scheduler_of(history)).run()
 
 
@@ -208,6 +210,26 @@ def test_counters_that_nobody_asks_for_do_not_pile_up(monkeypatch: pytest.Monkey
         most = max(most, len(list(scheduler.cluster.table.counters)))
     assert scheduler.cache.pod_count == 200
     assert 35 <= most <= 40
+
+
+def test_the_counters_of_running_pods_are_kept(monkeypatch):
+    monkeypatch.setattr(counters, "SWEEP_EVERY", 2)
+    scheduler = Scheduler(load_configuration(CONFIG), First())
+    scheduler.receive(ObjectAdded(node("n").build()), 0)
+    for app in "abcdefghij":
+        place(scheduler, pod(app).labels(app=app).spread(HOSTNAME, selector(app=app)).build(), 0)
+    assert len(list(scheduler.cluster.table.counters)) == 10
+
+
+def test_a_label_counts_as_soon_as_a_term_reads_it():
+    """The first pod of the Job is placed while no term reads its label `job`."""
+    scheduler = Scheduler(load_configuration(CONFIG), First())
+    scheduler.receive(ObjectAdded(node("n").build()), 0)
+    scheduler.receive(ObjectAdded(pod("db").anti_affinity(HOSTNAME, selector(app="db")).on("n").build()), 0)
+    assert place(scheduler, pod("first").labels(job="a").build(), 0) == 1
+    scheduler.receive(ObjectAdded(pod("shy").anti_affinity(HOSTNAME, selector(job="a")).on("n").build()), 0)
+    assert place(scheduler, pod("second").labels(job="a").build(), 0) == 0
+    assert place(scheduler, pod("other").labels(job="b").build(), 0) == 1
 
 
 def _itself(counter: TopologyCounter) -> TopologyCounter:

@@ -8,10 +8,11 @@ from __future__ import annotations
 
 from collections.abc import Callable, Mapping, Sequence
 from dataclasses import dataclass
+from functools import partial
 
 import numpy as np
 
-from stowplan_scheduler.cache.counters import Contribution, CounterHandle, TopologyCounter
+from stowplan_scheduler.cache.counters import Contribution, CounterHandle, Labels, SubjectHandle, TopologyCounter
 from stowplan_scheduler.cache.node_table import Bools, Int64s, NodeTable
 from stowplan_scheduler.cache.node_view import NodeView
 from stowplan_scheduler.framework.cluster import Cluster
@@ -58,18 +59,18 @@ class RequiredTerms:
         self._anti_affinity = (
             _handle("anti-affinity", anti_affinity, _each_term(anti_affinity)) if anti_affinity else None
         )
-        self._existing = _existing_handle(pod, namespace_labels)
+        self._existing = SubjectHandle(partial(_existing_handle, pod.shape.namespace, namespace_labels))
 
-    def state(self, cluster: Cluster) -> AffinityState | None:
+    def state(self, cluster: Cluster, pod: PodInfo) -> AffinityState | None:
         """The counts as the snapshot has them; None if there is nothing to check (upstream Skip)."""
         table = cluster.table
         existing: Sums = {}
         if cluster.snapshot.have_pods_with_required_anti_affinity:
-            channels = self._existing.get(table).channels.values()
+            channels = self._existing.get(table, pod).channels.values()
             existing = {channel.key: channel.sums for channel in channels if channel.total}
         if not self.affinity and not self.anti_affinity and not existing:
             return None
-        return AffinityState(self, _sums(self._affinity, table), _sums(self._anti_affinity, table), existing)
+        return AffinityState(self, _sums(self._affinity, table, pod), _sums(self._anti_affinity, table, pod), existing)
 
 
 @dataclass(frozen=True, slots=True)
@@ -82,21 +83,21 @@ class AffinityState:
     existing: Sums
 
 
-def _existing_handle(pod: PodInfo, namespace_labels: Mapping[str, str] | None) -> CounterHandle:
+def _existing_handle(namespace: str, namespace_labels: Mapping[str, str] | None, labels: Labels) -> CounterHandle:
     """Where pods are whose required anti-affinity is directed at such a pod."""
-    shape = pod.shape
+    subject = dict(labels)
 
     def contribution(other: PodInfo) -> Contribution:
         return tuple(
             (term.topology_key, 1)
             for term in other.shape.required_anti_affinity
-            if term.matches(shape.namespace, shape.labels, namespace_labels)
+            if term.matches(namespace, subject, namespace_labels)
         )
 
     return CounterHandle(
-        ("existing-anti-affinity", shape.namespace, _items(shape.labels), _items(namespace_labels)),
+        ("existing-anti-affinity", namespace, labels, _items(namespace_labels)),
         lambda table: TopologyCounter(
-            table, (), contribution, lambda info: info.pods_with_required_anti_affinity, subject=shape.labels
+            table, (), contribution, lambda info: info.pods_with_required_anti_affinity, subject=subject
         ),
     )
 
@@ -132,10 +133,10 @@ def _each_term(terms: tuple[AffinityTerm, ...]) -> Callable[[PodInfo], Contribut
     return lambda other: tuple((t.topology_key, 1) for t in terms if matches(t, other.shape))
 
 
-def _sums(handle: CounterHandle | None, table: NodeTable) -> Sums:
+def _sums(handle: CounterHandle | None, table: NodeTable, pod: PodInfo) -> Sums:
     if handle is None:
         return {}
-    return {channel.key: channel.sums for channel in handle.get(table).channels.values()}
+    return {channel.key: channel.sums for channel in handle.get(table, pod).channels.values()}
 
 
 def judge(state: AffinityState, view: NodeView, reasons: ReasonTable) -> ReasonIds:

@@ -84,7 +84,7 @@ class InterPodAffinity(FilterPlugin, ScorePlugin):
         ):
             return _SKIP_FILTER
         terms = self._required.get(pod, self._stores.namespace_version)
-        state = terms.state(cluster)
+        state = terms.state(cluster, pod)
         if state is None:
             return _SKIP_FILTER
         self._table = cluster.table
@@ -114,7 +114,7 @@ class InterPodAffinity(FilterPlugin, ScorePlugin):
         if not own and (self._ignore_others or not cluster.snapshot.have_pods_with_affinity):
             return _SKIP_SCORE
         terms = self._preferred.get(pod, self._stores.namespace_version)
-        counter = terms.counter(cluster)
+        counter = terms.counter(cluster, pod)
         return _SKIP_SCORE if counter is None else PreScoreResult(state=counter)
 
     def score(self, state: object, view: NodeView) -> Scores:

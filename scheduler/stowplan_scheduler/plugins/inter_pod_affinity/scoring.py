@@ -6,11 +6,12 @@ Follows pkg/scheduler/framework/plugins/interpodaffinity/scoring.go of Kubernete
 from __future__ import annotations
 
 from collections.abc import Callable, Mapping
+from functools import partial
 from operator import attrgetter
 
 import numpy as np
 
-from stowplan_scheduler.cache.counters import Contribution, CounterHandle, TopologyCounter
+from stowplan_scheduler.cache.counters import Contribution, CounterHandle, Labels, SubjectHandle, TopologyCounter
 from stowplan_scheduler.cache.node_table import NodeTable
 from stowplan_scheduler.cache.node_view import NodeView
 from stowplan_scheduler.framework.cluster import Cluster
@@ -34,29 +35,35 @@ class PreferredTerms:
         hard_weight: int,
     ) -> None:
         """`hard_weight`: what a required affinity term of another pod counts."""
-        shape = pod.shape
         self.has_own = bool(affinity or anti_affinity)
-        labels = tuple(sorted(shape.labels.items()))
-        namespace = None if namespace_labels is None else tuple(sorted(namespace_labels.items()))
-        key = ("preferred-affinity", shape.namespace, labels, namespace, affinity, anti_affinity, hard_weight)
-        weights = _weights(pod, affinity, anti_affinity, namespace_labels, hard_weight)
-        terms = affinity + anti_affinity
-        self._weights = CounterHandle(key, _maker(weights, shape.labels, terms))
-        hits = _maker(lambda other: tuple((k, 1) for k, _ in weights(other)), shape.labels, terms)
-        self._hits = CounterHandle((*key, "hits"), hits)
+        namespace = pod.shape.namespace
+        scope = None if namespace_labels is None else tuple(sorted(namespace_labels.items()))
 
-    def counter(self, cluster: Cluster) -> TopologyCounter | None:
+        def handle(labels: Labels, *, counts_hits: bool) -> CounterHandle:
+            key = ("preferred-affinity", namespace, labels, scope, affinity, anti_affinity, hard_weight, counts_hits)
+            subject = dict(labels)
+            weights = _weights(namespace, subject, affinity, anti_affinity, namespace_labels, hard_weight)
+
+            def hits(other: PodInfo) -> Contribution:
+                return tuple((topology_key, 1) for topology_key, _ in weights(other))
+
+            return CounterHandle(key, _maker(hits if counts_hits else weights, subject, affinity + anti_affinity))
+
+        self._weights = SubjectHandle(partial(handle, counts_hits=False))
+        self._hits = SubjectHandle(partial(handle, counts_hits=True))
+
+    def counter(self, cluster: Cluster, pod: PodInfo) -> TopologyCounter | None:
         """The summed weights per domain; None if no pod contributes anything (upstream Skip)."""
         if not self.has_own and not cluster.snapshot.have_pods_with_affinity:
             return None
         table = cluster.table
-        counter = self._weights.get(table)
+        counter = self._weights.get(table, pod)
         if not counter.channels:
             return None
         if any(channel.total for channel in counter.channels.values()) or not counter.is_empty:
             return counter
         # Weights may cancel out, which upstream does not take for silence.
-        return None if self._hits.get(table).is_empty else counter
+        return None if self._hits.get(table, pod).is_empty else counter
 
 
 def _maker(
@@ -72,14 +79,14 @@ def _maker(
 
 
 def _weights(
-    pod: PodInfo,
+    namespace: str,
+    labels: Mapping[str, str],
     affinity: tuple[AffinityTerm, ...],
     anti_affinity: tuple[AffinityTerm, ...],
     ns_labels: Mapping[str, str] | None,
     hard_weight: int,
 ) -> Callable[[PodInfo], Contribution]:
     """What one existing pod adds (upstream processExistingPod)."""
-    namespace, labels = pod.shape.namespace, pod.shape.labels
 
     def is_meant(term: AffinityTerm) -> bool:
         return term.matches(namespace, labels, ns_labels)

@@ -58,11 +58,11 @@ class HardConstraints:
             (c, int(c.query.matches(pod.shape.labels)), spread_counter(pod, c, keys)) for c in constraints
         )
 
-    def state(self, table: NodeTable) -> SpreadState:
+    def state(self, table: NodeTable, pod: PodInfo) -> SpreadState:
         """The counts of every constraint as the snapshot has them."""
         state = []
         for constraint, matches, handle in self._counted:
-            counter = handle.get(table)
+            counter = handle.get(table, pod)
             channel = counter.channels[constraint.topology_key]
             state.append(Spread(constraint, matches, channel.sums, channel.present, counter.eligible))
         return tuple(state)

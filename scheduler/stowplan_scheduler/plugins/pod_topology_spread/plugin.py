@@ -106,7 +106,7 @@ class PodTopologySpread(FilterPlugin, ScorePlugin):
         if not found.constraints:
             return _SKIP_FILTER
         self._table = cluster.table
-        return PreFilterResult(state=found.state(cluster.table))
+        return PreFilterResult(state=found.state(cluster.table, pod))
 
     def filter(self, state: object, view: NodeView) -> ReasonIds:
         """Missing label or too much skew."""
@@ -132,7 +132,7 @@ class PodTopologySpread(FilterPlugin, ScorePlugin):
             return PreScoreResult(error(f"calculating preScoreState: {found}"))
         if not found.constraints:
             return _SKIP_SCORE
-        return PreScoreResult(state=found.state(feasible))
+        return PreScoreResult(state=found.state(feasible, pod))
 
     def score(self, state: object, view: NodeView) -> Scores:
         """Rounded weighted counts."""

@@ -58,7 +58,7 @@ class SoftConstraints:
             (c, spread_counter(pod, c, keys, all_nodes=c.topology_key == HOSTNAME)) for c in constraints
         )
 
-    def state(self, feasible: NodeView) -> ScoreState:
+    def state(self, feasible: NodeView, pod: PodInfo) -> ScoreState:
         """Domains are those of the feasible nodes; pods are counted on all nodes."""
         ignored: Bools | None = None
         if self._require_all:
@@ -71,7 +71,7 @@ class SoftConstraints:
         for constraint, handle in self._counted:
             on_host = constraint.topology_key == HOSTNAME
             size = scored if on_host else _domains(feasible, constraint.topology_key, ignored)
-            preferences.append(Preference(constraint, handle.get(feasible.table), math.log(size + 2)))
+            preferences.append(Preference(constraint, handle.get(feasible.table, pod), math.log(size + 2)))
         return ScoreState(tuple(preferences), ignored)
 
 
