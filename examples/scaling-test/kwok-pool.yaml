@@ -42,6 +42,11 @@ spec:
       query: max(stowplan_pool_pending_pods{pool="scaling-test"}) and max(stowplan_pool_nodes{pool="scaling-test"}) > 0
       equals: 0
       within: 3m
+    - name: never more than three nodes
+      query: sum(max by (state) (stowplan_pool_nodes{pool="scaling-test"}))
+      atMost: 3
+      within: 3m # The new pool has no series at first.
+      throughout: test
   - name: no pods need no nodes
     patch:
     - {apiVersion: apps/v1, kind: Deployment, metadata: {name: scaling-test}, spec: {replicas: 0}}

@@ -3,14 +3,20 @@
 import signal
 import subprocess
 import sys
+import time
 from contextlib import closing
 from xml.etree.ElementTree import parse
 
 import pytest
 import yaml
 
+from integration.accounts import kubeconfig_of
 from integration.control_plane import ControlPlane
 from integration.kube_api import sure
+from stowplan_operator.api.connection import load_connection
+from stowplan_operator.scaling_tests.diagnosis import diagnose
+from stowplan_operator.scaling_tests.dry_run import check_changes
+from stowplan_operator.scaling_tests.spec import ScalingTest
 from support.processes import CLI, environment
 from support.prometheus import free_port, serving
 
@@ -77,6 +83,7 @@ def test_a_failed_expectation_is_exit_code_1_and_keep_leaves_the_objects(cluster
     code, output = ended(check([{"apply": [config_map("kept")], "expect": [TRUE, FALSE]}], "--keep"))
     assert code == 1, output
     assert "expected exactly 2, got 1" in output, output
+    assert "Pending pods in default: none" in output, output
     assert "1 passed, 1 failed" in output, output
     assert [case.get("name") for case in parse(tmp_path / "junit.xml").iterfind(".//testcase[failure]")] == ["two"]
     assert cluster[1].read(config_map("kept")).code == 200
@@ -125,3 +132,81 @@ def test_ctrl_c_cleans_up(cluster, check, tmp_path):
     assert ended(process)[0] == 130
     assert cluster[1].read(config_map("load")).code == 404
     assert parse(tmp_path / "junit.xml").getroot().get("skipped") == "1"
+
+
+def named(kind, name, api_version="v1", namespace="default", **parts):
+    return {"apiVersion": api_version, "kind": kind, "metadata": {"name": name, "namespace": namespace}, **parts}
+
+
+def hpa(namespace="default", **spec):
+    target = {"apiVersion": "apps/v1", "kind": "Deployment", "name": "web"}
+    return named("HorizontalPodAutoscaler", "web", "autoscaling/v2", namespace, spec={"scaleTargetRef": target, **spec})
+
+
+def scaling_test(*steps):
+    spec = {"steps": [{"name": "s", "expect": [TRUE], **step} for step in steps]}
+    head = {"apiVersion": "stowplan.io/v1alpha1", "kind": "ScalingTest", "metadata": {"name": "t"}}
+    return ScalingTest.model_validate({**head, "spec": spec})
+
+
+def test_a_dry_run_refuses_mistakes_and_only_warns_of_what_needs_an_earlier_step(cluster):
+    plane, api, _ = cluster
+    frozen = {**config_map("frozen", rate="1"), "immutable": True}
+    sure(api.create(frozen))
+    created = {"apply": [hpa(maxReplicas=3)]}
+    crd = named("CustomResourceDefinition", "loads.example.com", "apiextensions.k8s.io/v1", "")
+    version = {"name": "v1", "served": True, "storage": True, "schema": {"openAPIV3Schema": {"type": "object"}}}
+    names = {"kind": "Load", "plural": "loads"}
+    crd["spec"] = {"group": "example.com", "scope": "Namespaced", "names": names, "versions": [version]}
+    load, namespace = named("Load", "a", "example.com/v1"), named("Namespace", "new", namespace="")
+    refused, warned = [True], [False]
+    for steps, expected in [
+        ([created, {"patch": [hpa(maxReplicas=9)]}, {"patch": [hpa(minReplicas=5)]}], []),
+        ([created, {"patch": [hpa(minReplicas=None, behavior=None)]}], []),
+        ([{"apply": [hpa(maxReplica=3)]}], refused),
+        ([created, {"patch": [hpa(maxReplica=9)]}], refused),
+        ([created, {"patch": [named("Deployment", "wbe", "apps/v1")]}], refused),
+        ([created, {"patch": [named("Pod", "web-0")]}], warned),
+        ([{"delete": [frozen]}, {"patch": [frozen]}], refused),
+        ([{"delete": [frozen]}, {"apply": [config_map("frozen", rate="2")]}], warned),
+        ([{"apply": [hpa("new", maxReplicas=3)]}], refused),
+        ([{"apply": [namespace, hpa("new", maxReplicas=3)]}], warned),
+        ([{"apply": [namespace, hpa("new", maxReplica=3)]}], refused),
+        ([{"apply": [load]}], refused),
+        ([{"apply": [crd]}, {"apply": [load]}], warned),
+    ]:
+        objections = check_changes(scaling_test(*steps), load_connection(plane.kubeconfig))
+        assert [objection.is_certain for objection in objections] == expected, (steps, objections)
+    assert (api.read(hpa()).code, api.read(frozen).code) == (404, 200)
+
+
+def test_a_failed_test_names_pending_pods_hpas_and_new_warnings(cluster):
+    plane, api, _ = cluster
+    spec = {"nodeSelector": {"pool": "bacth"}, "containers": [{"name": "main", "image": "pause"}]}
+    about = {"involvedObject": {"kind": "Pod", "name": "a", "namespace": "shop"}, "type": "Warning", "message": "no"}
+    for item in (
+        {"apiVersion": "v1", "kind": "Namespace", "metadata": {"name": "shop"}},
+        named("ServiceAccount", "default", namespace="shop"),
+        *(named("Pod", name, namespace="shop", spec=spec) for name in "ab"),
+        hpa("shop", maxReplicas=3),
+        named("Event", "new", namespace="shop", reason="FailedScheduling", **about),
+        named("Event", "old", namespace="shop", reason="Earlier", lastTimestamp="2020-01-01T00:00:00Z", **about),
+    ):
+        sure(api.create(item))
+    lines = diagnose(scaling_test({"patch": [hpa("shop")]}), load_connection(plane.kubeconfig), time.time())
+    assert lines[lines.index("Pending pods in shop:") + 1 :] == [
+        "  a and 1 more: nodeSelector pool=bacth: not yet tried by default-scheduler",
+        "HPAs in shop:",
+        "  web: replicas 0, desired 0, maximum 3",
+        "Warning Events in shop:",
+        "  Pod a: FailedScheduling: no",
+    ]
+
+
+def test_an_account_without_rights_gets_only_warnings(cluster, tmp_path):
+    plane, api, _ = cluster
+    sure(api.create(named("ServiceAccount", "nobody")))
+    connection = load_connection(kubeconfig_of(plane, "nobody", "default", tmp_path))
+    test = scaling_test({"apply": [hpa(maxReplicas=3)], "patch": [config_map("absent")]})
+    assert [objection.is_certain for objection in check_changes(test, connection)] == [False, False]
+    assert ["forbidden" in line for line in diagnose(test, connection, time.time())] == [True] * 3

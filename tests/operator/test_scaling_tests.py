@@ -30,11 +30,12 @@ def expecting(**expectation):
     return {"expect": [{"query": "replicas", **expectation}]}
 
 
-def run(folder, values, *steps, change=lambda _: None, stop_at=math.inf):
+def run(folder, values, *steps, change=lambda _: None, stop_at=math.inf, on_warning=pytest.fail):
     """`values`: seconds since the start -> the values of the series."""
     clock = [0.0]
     around = Surroundings(
         change=change,
+        on_warning=on_warning,
         query=lambda _: [({"pod": f"p{number}"}, value) for number, value in enumerate(values(clock[0]))],
         stop=lambda: clock[0] >= stop_at,
         clock=lambda: clock[0],
@@ -109,6 +110,9 @@ def test_files_are_applied_before_inline_objects(tmp_path):
         (expecting(equal=1), r"expect\[0\].equal: unknown field; did you mean equals"),
         (expecting(equals=1, atMost=2), "equals excludes"),
         (expecting(atLeast=3, atMost=2), "is above atMost"),
+        (expecting(throughout=True), r"expect\[0\].throughout: .*step"),
+        (expecting(throughout="step"), "would end at once"),
+        (expecting(throughout="test"), "would end at once"),
         (expecting(within="soon"), r"expect\[0\].within"),
         (expecting(query="up > bool 0"), "add equals: 1"),
         ({"patch": [{"kind": "Deployment"}], **expecting()}, r"patch\[0\]: needs an apiVersion"),
@@ -128,3 +132,48 @@ def test_junit_counts_cases_and_keeps_text_as_text():
     assert [[child.tag for child in case] for case in suite] == [[], ["failure"], ["error"], ["skipped"]]
     assert suite[1].get("name").startswith('a < "b"')
     assert suite[1][0].get("message").startswith("<x>")
+
+
+def growing(seconds):
+    return [1 + seconds // 10]
+
+
+def until(replicas, **other):
+    """Return a step that waits for so many replicas, beside another expectation."""
+    return {"expect": [{"query": "replicas", **other}, {"query": "replicas", "atLeast": replicas}]}
+
+
+@pytest.mark.parametrize(
+    ("ceiling", "outcome"),
+    [
+        ({"atMost": 2, "throughout": "step"}, ("failed", 20)),
+        ({"atMost": 2, "throughout": "step", "within": "5m", "for": "5s"}, ("failed", 20)),
+        ({"atMost": 3, "throughout": "step"}, ("passed", 20)),
+        ({"atMost": 3, "throughout": "step", "for": "27s"}, ("passed", 27)),
+        ({"atMost": 3, "throughout": "test"}, ("failed", 30)),
+        ({"atMost": 5, "throughout": "test"}, ("passed", 40)),
+        ({"atLeast": 2, "throughout": "step"}, ("failed", 0)),
+        ({"atLeast": 2, "throughout": "step", "within": "1m"}, ("passed", 20)),
+    ],
+)
+def test_an_expectation_can_hold_throughout_its_step_or_the_test(tmp_path, ceiling, outcome):
+    cases = run(tmp_path, growing, until(3, name="bound", **ceiling), {}, expecting(atLeast=5))
+    assert outcomes(case for case in cases if case.name == "bound") == [outcome]
+
+
+def test_a_ceiling_that_was_not_watched_to_the_end_does_not_pass(tmp_path):
+    steps = until(3, atMost=9, throughout="test"), expecting(atLeast=5)
+    assert [case.status for case in run(tmp_path, growing, *steps, stop_at=25)] == ["passed", "skipped", "skipped"]
+    first, *_ = run(tmp_path, lambda t: [] if t == 5 else growing(t), *steps)
+    assert (first.status, first.values) == (Status.FAILED, "last none, range 1")
+
+
+def test_an_expectation_that_lapses_still_passes_with_a_warning(tmp_path):
+    warnings = []
+    cases = run(tmp_path, growing, until(3, name="budget", atMost=2), on_warning=warnings.append)
+    assert outcomes(cases) == [("passed", 0), ("passed", 20)]
+    (warning,) = warnings
+    assert warning.startswith('"budget" passed, but no longer holds at the end of step s0: expected at most 2, got 3')
+    shown = [element.text for element in fromstring(junit_xml("t", cases, 20, warnings)).iter("system-out")]
+    assert shown == ["last 1, range 1", "last 3, range 1 to 3", warning]
+    assert outcomes(run(tmp_path, growing, until(3, atMost=3))) == outcomes(cases)

@@ -19,6 +19,8 @@ from stowplan_operator.api.connection import Connection
 from stowplan_operator.planning.sources import NOT_FOUND, PrometheusSource
 from stowplan_operator.prometheus import Client, PrometheusError, QueryError, SettingsError
 from stowplan_operator.scaling_tests.cluster import ChangeError, Cluster
+from stowplan_operator.scaling_tests.diagnosis import diagnose
+from stowplan_operator.scaling_tests.dry_run import check_changes
 from stowplan_operator.scaling_tests.junit import junit_xml
 from stowplan_operator.scaling_tests.running import Case, Status, Surroundings, run_steps
 from stowplan_operator.scaling_tests.spec import ScalingTest, read_test
@@ -40,7 +42,7 @@ def run_check(file: str, source: PrometheusSource, *, junit: str | None, dry_run
             raise Failure(NOT_FOUND)
         with Client(endpoint, timeout=source.prometheus_timeout / 1e9, is_required=True) as client:
             _try_queries(test, file, client, show=dry_run)
-            return 0 if dry_run else _run(test, connection, client, junit, keep)
+            return _try_changes(test, file, connection) if dry_run else _run(test, connection, client, junit, keep)
     except (InputError, SettingsError) as error:
         raise BadInput(str(error)) from None
     except PrometheusError as error:
@@ -49,6 +51,21 @@ def run_check(file: str, source: PrometheusSource, *, junit: str | None, dry_run
 
 def _say(text: str) -> None:
     click.echo(one_line(text))
+
+
+def _warn(text: str) -> None:
+    click.echo(one_line(f"stowplan: warning: {text}"), err=True)
+
+
+def _try_changes(test: ScalingTest, file: str, connection: Connection) -> int:
+    """Print what the API server says to the changes, and return the exit code."""
+    objections = check_changes(test, connection)
+    for objection in objections:
+        if objection.is_certain:
+            click.echo(one_line(f"stowplan: error: {file}: {objection.step}: {objection.message}"), err=True)
+        else:
+            _warn(f"{objection.step}: not checked: {objection.message}")
+    return BadInput.exit_code if any(objection.is_certain for objection in objections) else 0
 
 
 def _try_queries(test: ScalingTest, file: str, client: Client, *, show: bool) -> None:
@@ -67,15 +84,29 @@ def _try_queries(test: ScalingTest, file: str, client: Client, *, show: bool) ->
 def _run(test: ScalingTest, connection: Connection, client: Client, junit: str | None, keep: bool) -> int:
     cluster, began = Cluster(connection, test.spec.namespace), time.monotonic()
     cases: list[Case] = []
+    notes: list[str] = []
+
+    def warn(text: str) -> None:
+        notes.append(f"warning: {text}")
+        _warn(text)
+
     _say(f"{test.metadata.name}: running against {connection.server}")
     with stop_on_signals() as stop:
         around = Surroundings(
-            change=cluster.change, query=client.now, stop=stop, on_step=lambda step: _say(f"step {step.name}")
+            change=cluster.change,
+            query=client.now,
+            stop=stop,
+            on_step=lambda step: _say(f"step {step.name}"),
+            on_warning=warn,
         )
         try:
             for case in run_steps(test, around):
                 cases.append(case)
                 _show(case)
+            if not stop() and any(case.status is not Status.PASSED for case in cases):
+                for line in diagnose(test, connection, time.time() - (time.monotonic() - began)):
+                    notes.append(line)
+                    _say(line)
         finally:
             # Also when the terminal is gone: the load must not stay on.
             failures = [] if keep else list(_clean_up(test, cluster))
@@ -83,12 +114,12 @@ def _run(test: ScalingTest, connection: Connection, client: Client, junit: str |
         cases.append(case)
         _show(case)
     for warning in client.warnings:
-        click.echo(f"stowplan: warning: {client.name}: {warning}", err=True)
+        _warn(f"{client.name}: {warning}")
     seconds, counts = time.monotonic() - began, Counter(case.status for case in cases)
     if junit is not None:
         try:
             with replacing(Path(junit)) as out:
-                out.write(junit_xml(test.metadata.name, cases, seconds))
+                out.write(junit_xml(test.metadata.name, cases, seconds, notes))
         except OSError as error:
             raise Failure(f"{junit}: cannot be written: {error.strerror}") from None
     _say(f"{', '.join(f'{counts[each]} {each}' for each in Status if counts[each])} in {in_words(seconds)}")
@@ -106,4 +137,6 @@ def _clean_up(test: ScalingTest, cluster: Cluster) -> Iterator[Case]:
 
 def _show(case: Case) -> None:
     detail = f" ({in_words(case.seconds)})" if case.status is Status.PASSED else f": {case.message}"
+    if case.values:
+        detail += f"; {case.values}"
     _say(f"  {case.status:7} {'cleanup: ' * (case.step == 'cleanup')}{case.name}{detail}")

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import asyncio
 from collections.abc import Awaitable, Callable
-from typing import Final
+from typing import Final, Literal
 
 from stowplan_operator.api.apply import repeated
 from stowplan_operator.api.call import APPLY_PATCH, MERGE_PATCH, Call, Reply, encode
@@ -20,6 +20,10 @@ _WRITE: Final = (("fieldManager", MANAGER), ("fieldValidation", "Strict"))
 
 class ChangeError(Exception):
     """The API server refused a change, or did not answer."""
+
+    def __init__(self, message: str, reply: Reply | None = None) -> None:
+        super().__init__(message)
+        self.reply = reply
 
 
 class Cluster:
@@ -39,8 +43,7 @@ class Cluster:
             for each in changes.apply:
                 await self._apply(client, each)
             for each in changes.patch:
-                call = Call("PATCH", await self._path(client, each), _WRITE, encode(each), MERGE_PATCH)
-                _sure(await repeated(client, call), "patch", each)
+                await self.write(client, "patch", each)
             for each in changes.delete:
                 await self._delete(client, each, "")
 
@@ -68,25 +71,36 @@ class Cluster:
 
         asyncio.run(with_client())
 
+    async def write(
+        self, client: ApiClient, verb: Literal["apply", "patch"], item: Object, *, dry_run: bool = False
+    ) -> Reply:
+        """Apply or patch an object. An apply takes over no field of another manager. Raises ChangeError."""
+        query = (*_WRITE, ("dryRun", "All")) if dry_run else _WRITE
+        content_type = APPLY_PATCH if verb == "apply" else MERGE_PATCH
+        call = Call("PATCH", await self.path(client, item), query, encode(item), content_type)
+        return _sure(await repeated(client, call), verb, item)
+
     async def _apply(self, client: ApiClient, item: Object) -> None:
-        """Applies without force, so the fields of other managers are not taken over."""
-        call = Call("PATCH", await self._path(client, item), _WRITE, encode(item), APPLY_PATCH)
-        reply = _sure(await repeated(client, call), "apply", item)
+        reply = await self.write(client, "apply", item)
         if reply.status == 201:
             self._created.append((item, reply.json()["metadata"]["uid"]))
 
     async def _delete(self, client: ApiClient, item: Object, uid: str) -> None:
         options = {"propagationPolicy": "Background", "preconditions": {"uid": uid} if uid else {}}
-        reply = await repeated(client, Call("DELETE", await self._path(client, item), body=encode(options)))
+        reply = await repeated(client, Call("DELETE", await self.path(client, item), body=encode(options)))
         if reply.status != 404 and not (uid and reply.status == 409):
             _sure(reply, "delete", item)
 
-    async def _path(self, client: ApiClient, item: Object) -> str:
+    async def path(self, client: ApiClient, item: Object) -> str:
+        """Return the API path of an object. Raises ChangeError."""
         key = (item["apiVersion"], item["kind"])
         if key not in self._resources:
             self._resources[key] = await _discover(client, item)
-        metadata = item["metadata"]
-        return self._resources[key].path(metadata["name"], metadata.get("namespace") or self._namespace)
+        return self._resources[key].path(item["metadata"]["name"], self.namespace_of(item))
+
+    def namespace_of(self, item: Object) -> str:
+        """Return the namespace that an object gets, if its kind has namespaces."""
+        return item["metadata"].get("namespace") or self._namespace
 
 
 async def _discover(client: ApiClient, item: Object) -> Resource:
@@ -104,4 +118,4 @@ def _sure(reply: Reply, verb: str, item: Object) -> Reply:
     if reply.is_success:
         return reply
     hint = "; use patch for objects that others manage" if verb == "apply" and reply.status == 409 else ""
-    raise ChangeError(f"cannot {verb} {item['kind']} {item['metadata']['name']}: {reply.message}{hint}")
+    raise ChangeError(f"cannot {verb} {item['kind']} {item['metadata']['name']}: {reply.message}{hint}", reply)

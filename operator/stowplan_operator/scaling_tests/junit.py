@@ -14,7 +14,7 @@ from .running import Case, Status
 _TAGS: Final = {Status.FAILED: "failure", Status.ERROR: "error", Status.SKIPPED: "skipped"}
 
 
-def junit_xml(name: str, cases: Sequence[Case], seconds: float) -> bytes:
+def junit_xml(name: str, cases: Sequence[Case], seconds: float, notes: Sequence[str] = ()) -> bytes:
     """One suite; a case's class is its step. Characters that XML cannot hold are escaped as in the terminal."""
     counts = Counter(case.status for case in cases)
     totals = {
@@ -32,6 +32,10 @@ def junit_xml(name: str, cases: Sequence[Case], seconds: float) -> bytes:
         element = SubElement(suite, "testcase", names, time=f"{case.seconds:.3f}")
         if case.status in _TAGS:
             SubElement(element, _TAGS[case.status], message=one_line(case.message)).text = one_line(case.message)
+        if case.values:
+            SubElement(element, "system-out").text = case.values
+    if notes:
+        SubElement(suite, "system-out").text = "\n".join(map(one_line, notes))
     indent(root)
     document: bytes = tostring(root, encoding="utf-8", xml_declaration=True)
     return document + b"\n"

@@ -60,6 +60,18 @@ class Expectation(Part):
     at_most: float | None = option(None, "The highest value allowed.", allow_inf_nan=False)
     within: Duration = option("5m", "It must begin to hold this long after the step's changes, at the latest.")
     hold: Duration = option("0s", "It must then hold for this long without a break.", alias="for")
+    throughout: Literal["step", "test"] | None = option(
+        None,
+        "It must go on holding until its step ends, or from its step until the test ends. The first break fails it. "
+        "With this field, `within` defaults to 0s.",
+    )
+
+    @model_validator(mode="before")
+    @classmethod
+    def _begin_at_once(cls, given: Any) -> Any:
+        if isinstance(given, dict) and given.get("throughout") and given.get("within") is None:
+            return {**given, "within": "0s"}
+        return given
 
     @model_validator(mode="after")
     def _check_bounds(self) -> Self:
@@ -114,6 +126,14 @@ class ScalingTestSpec(Part):
     def _check_expectations(self) -> Self:
         if not any(step.expect for step in self.steps):
             raise problem("no step has an expect list, so the test could not fail")
+        waits = [any(wanted.hold or not wanted.throughout for wanted in step.expect) for step in self.steps]
+        for number, step in enumerate(self.steps):
+            scopes = {wanted.throughout for wanted in step.expect}
+            if ("step" in scopes and not waits[number]) or ("test" in scopes and not any(waits[number:])):
+                raise problem(
+                    f"steps[{number}] would end at once, so throughout would check nothing: "
+                    "add a duration such as for: 5m, or an expectation to wait for"
+                )
         return self
 
 
