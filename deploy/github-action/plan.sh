@@ -28,13 +28,33 @@ if [[ $is_quiet == true || -n $label ]] && ! command -v jq >/dev/null; then
   exit 2
 fi
 
-# GitHub ignores the case of labels.
+# Without GH_HOST, gh would send the token to github.com.
+export GH_HOST=${GITHUB_SERVER_URL#*://}
+if [[ $GH_HOST == github.com || $GH_HOST == *.ghe.com ]]; then
+  link=Report
+else
+  # GitHub Enterprise Server has its own token variable, and does not support this version of upload-artifact.
+  export GH_ENTERPRISE_TOKEN=$GH_TOKEN
+  link=Log
+fi
+
+# Prints the pull request as it is now. The event is only a fallback, since a repeated run gets its old labels.
+pull_request() {
+  local present
+  if [[ -n $GH_TOKEN ]] && present=$(gh api "repos/$GITHUB_REPOSITORY/pulls/$PULL_REQUEST"); then
+    echo "$present"
+  else
+    echo "::warning::The pull request could not be read, so the labels are those of the event" >&2
+    jq .pull_request "$GITHUB_EVENT_PATH"
+  fi
+}
+
+# Succeeds if the pull request $1 has the label. GitHub ignores the case of labels.
 has_label() {
-  jq -e --arg wanted "$label" 'any(.pull_request.labels[]?; (.name | ascii_downcase) == ($wanted | ascii_downcase))' \
-    "$GITHUB_EVENT_PATH" >/dev/null
+  jq -e --arg wanted "$label" 'any(.labels[]?; (.name | ascii_downcase) == ($wanted | ascii_downcase))' <<<"$1" >/dev/null
 }
 is_accepted=false
-if [[ -n $label && -n $PULL_REQUEST ]] && has_label; then
+if [[ -n $label && -n $PULL_REQUEST ]] && has_label "$(pull_request)"; then
   is_accepted=true
   FAIL_ON=$(tr , '\n' <<<"$FAIL_ON" | sed -E '/^[[:space:]]*not[- ]evaluated[[:space:]]*$/d')
 fi
@@ -57,16 +77,6 @@ add_lines --fail-on= "$FAIL_ON"
 add_lines --max-cost-increase= "${MAX_COST_INCREASE:-}"
 if is_true quick "${QUICK:-false}"; then arguments+=(--quick); fi
 add_lines "" "$ARGS"
-
-# Without GH_HOST, gh would send the token to github.com.
-export GH_HOST=${GITHUB_SERVER_URL#*://}
-if [[ $GH_HOST == github.com || $GH_HOST == *.ghe.com ]]; then
-  link=Report
-else
-  # GitHub Enterprise Server has its own token variable, and does not support this version of upload-artifact.
-  export GH_ENTERPRISE_TOKEN=$GH_TOKEN
-  link=Log
-fi
 
 folder=$(mktemp -d "$RUNNER_TEMP/stowplan-$NAME.XXXXXX")
 results=${RESULTS:-$folder/results}
@@ -134,18 +144,35 @@ run="$GITHUB_SERVER_URL/$GITHUB_REPOSITORY/actions/runs/$GITHUB_RUN_ID"
 cat "$folder/comment.md" >>"$GITHUB_STEP_SUMMARY"
 
 comment() {
-  local issues="repos/$GITHUB_REPOSITORY/issues" login author ids
+  local issues="repos/$GITHUB_REPOSITORY/issues" login author ids id
   # The token of a workflow or an app has no user, and comments as a bot.
   if login=$(gh api user --jq .login 2>/dev/null); then author=".user.login == \"$login\""; else author='.user.type == "Bot"'; fi
   ids=$(gh api --paginate "$issues/$PULL_REQUEST/comments" \
     --jq ".[] | select($author and (.body | startswith(\"$marker\"))) | .id") || return
   if [[ -n $ids ]]; then
-    gh api --silent --method PATCH "$issues/comments/${ids%%$'\n'*}" --field "body=@$folder/comment.md"
+    # Two runs that end together can each have written a first comment.
+    for id in $ids; do
+      gh api --silent --method PATCH "$issues/comments/$id" --field "body=@$folder/comment.md" || return
+    done
   elif [[ $is_quiet == false ]] || ! has_nothing_to_say; then
     gh api --silent --method POST "$issues/$PULL_REQUEST/comments" --field "body=@$folder/comment.md"
   fi
 }
+
+# Succeeds if a push or a change of the label has started a newer run, whose comment must stay.
+is_outdated() {
+  local present is_labelled=false
+  command -v jq >/dev/null || return
+  present=$(gh api "repos/$GITHUB_REPOSITORY/pulls/$PULL_REQUEST") || return
+  if has_label "$present"; then is_labelled=true; fi
+  [[ $is_labelled != "$is_accepted" || $(jq .head.sha <<<"$present") != "$(jq .pull_request.head.sha "$GITHUB_EVENT_PATH")" ]]
+}
+
 if [[ -n $PULL_REQUEST && -n $GH_TOKEN ]]; then
-  comment || echo "::warning::The comment could not be written; the token needs pull-requests: write"
+  if is_outdated; then
+    echo "::notice::The pull request has changed since this run began, so its answer is only in the job summary"
+  else
+    comment || echo "::warning::The comment could not be written; the token needs pull-requests: write"
+  fi
 fi
 exit "$code"

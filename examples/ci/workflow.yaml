@@ -34,8 +34,10 @@ jobs:
   check:
     if: github.event_name == 'pull_request'
     runs-on: ubuntu-24.04
-    concurrency: # A run from before a label or a push must not write the comment last.
-      group: stowplan-${{ github.event.pull_request.number }}
+    # Only a push cancels a run, since a cancelled run of the newest commit blocks the merge. Other events get a group
+    # of their own: within a group, GitHub cancels waiting runs even without cancel-in-progress.
+    concurrency:
+      group: stowplan-${{ github.event.number }}-${{ github.event.action == 'synchronize' && 'push' || github.run_id }}
       cancel-in-progress: true
     permissions:
       contents: read

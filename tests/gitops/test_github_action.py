@@ -22,6 +22,8 @@ assert ("GH_ENTERPRISE_TOKEN" in os.environ) == (host == "git.example")
 comments = json.load(open(path))
 if arguments[0] == "user" or os.environ["GH_TOKEN"] == "read-only" and "--method" in arguments:
     sys.exit("HTTP 403")
+if arguments == ["repos/o/r/pulls/7"]:
+    sys.exit(subprocess.run(["cat", "pull.json"]).returncode)
 if "--method" not in arguments:
     assert arguments[:2] == ["--paginate", "repos/o/r/issues/7/comments"]
     sys.exit(subprocess.run([os.environ["JQ"], "-r", value("--jq"), path]).returncode)
@@ -56,9 +58,10 @@ def action(repository, tmp_path):
         (tmp_path / name).write_text(text)
     (tmp_path / "gh").chmod(0o755)
 
-    def run(server="git.example", stowplan=None, labels=(), **inputs):
+    def run(server="git.example", stowplan=None, labels=(), present=None, **inputs):
         event = {"pull_request": {"labels": [{"name": name} for name in labels]}}
         (tmp_path / "EVENT_PATH").write_text(json.dumps(event))
+        (tmp_path / "pull.json").write_text(json.dumps(present or event["pull_request"]))
         given = {name: each.get("default") for name, each in definition["inputs"].items()}
         given |= {"token": "t", "args": "--snapshot=cluster.yaml\n--seeds=1\n--jobs=1\n--no-report\n", **inputs}
         values = {f"${{{{ inputs.{name} }}}}": value for name, value in given.items()}
@@ -190,3 +193,22 @@ def test_the_cost_limit_is_passed_on_and_the_comment_goes_to_the_workflow_s_serv
     assert "--fail-on=harm --max-cost-increase=5% " in comment
     assert "not within max-cost-increase" in comment
     assert ("upload=true" in (tmp_path / "OUTPUT").read_text()) == uploads
+
+
+@pytest.mark.parametrize(
+    ("of_event", "present", "token", "is_accepted"),
+    [([], [{"name": "ok"}], "t", True), (["ok"], [], "t", False), (["ok"], [], "", True)],
+)
+def test_a_repeated_run_reads_the_present_labels(action, tmp_path, of_event, present, token, is_accepted):
+    inputs = {"files": "new.yaml", "token": token, "accept-label": "ok"}
+    action(stowplan="echo", labels=of_event, present={"labels": present}, **inputs)
+    assert ("not-evaluated" not in (tmp_path / "STEP_SUMMARY").read_text()) == is_accepted
+
+
+@pytest.mark.parametrize("change", [{"head": {"sha": "newer"}}, {"labels": [{"name": "ok"}]}])
+def test_a_run_that_was_overtaken_writes_no_comment(action, tmp_path, change):
+    plan = tmp_path / "plan"
+    plan.write_text(f"#!/bin/sh\necho '{json.dumps(change)}' >pull.json; exit 3")
+    plan.chmod(0o755)
+    done, comments = action(stowplan=plan, files="new.yaml", **{"accept-label": "ok"})
+    assert (done.returncode, comments) == (3, [])
