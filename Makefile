@@ -63,7 +63,7 @@ lock: ## regenerate constraints.txt from pyproject.toml (needs uv)
 	  --no-header --no-annotate --no-emit-index-url --quiet --output-file constraints.txt $(ARGS)
 	sed -i.old '1i # Written by "make lock" from pyproject.toml; used with pip install --no-deps --require-hashes.' constraints.txt && rm constraints.txt.old
 	@# The image's own lists: what Stowplan needs, and what builds it, in the versions of constraints.txt.
-	uv pip compile pyproject.toml --extra devices --extra dask $(IMAGE_LOCK) --output-file deploy/image/requirements.txt
+	uv pip compile pyproject.toml --extra aws --extra devices --extra dask $(IMAGE_LOCK) --output-file deploy/image/requirements.txt
 	echo hatchling | uv pip compile - $(IMAGE_LOCK) --output-file deploy/image/build-requirements.txt
 
 # ---- the main job -------------------------------------------------------------------------------------------------------------

@@ -142,7 +142,7 @@ def test_the_image_has_every_package_that_stowplan_needs_and_no_tool_of_developm
     project = tomllib.loads((repository / "pyproject.toml").read_text(encoding="utf-8"))
     pins = {pin.partition("==")[0] for pin in blocks(image / "requirements.txt")}
     assert needed(project["project"]["dependencies"]) <= pins
-    for extra in ("devices", "dask"):
+    for extra in ("aws", "devices", "dask"):
         assert needed(project["project"]["optional-dependencies"][extra]) <= pins
     assert not pins & {"pytest", "ruff", "mypy", "playwright", "hypothesis", "pyarrow"}
     (backend,) = project["build-system"]["requires"]

@@ -91,6 +91,13 @@ def test_without_a_scheduler_jobs_and_another_priority_class_can_still_be_chosen
     assert pod["priorityClassName"] == "low"
 
 
+def test_the_account_of_jobs_can_get_an_iam_role():
+    role = {"eks.amazonaws.com/role-arn": "arn:aws:iam::111122223333:role/stowplan"}
+    objects = rendered({**SMALL, "simulations": {"jobs": {**ON, "serviceAccountAnnotations": role}}}).values()
+    annotated = [item["metadata"]["name"] for item in objects if item["metadata"].get("annotations") == role]
+    assert annotated == ["stowplan-simulation"]
+
+
 def test_jobs_read_the_cluster_only_for_live_simulations():
     def of_jobs(**modes):
         return grants(rendered({**SMALL, "simulations": modes}).values(), "stowplan-simulation")

@@ -98,6 +98,8 @@ simulations:
     enabled: false
     # The most that spec.run.memory may ask for in a Job. Empty: 8Gi.
     maxMemory: ""
+    # For the account of the Jobs, stowplan-simulation, as in {eks.amazonaws.com/role-arn: ARN}.
+    serviceAccountAnnotations: {}
   # Dask clusters that Simulations may run on. Each needs a rule in networkPolicy.extraEgress.
   daskAddresses: []
 

@@ -77,3 +77,9 @@ def test_a_given_key_replaces_the_inherited_one_and_cannot_change_the_selector_l
 def test_bad_settings_are_refused_by_name(source, message):
     with pytest.raises(ValueError, match=message):
         read_worker_pod(source)
+
+
+def test_the_credentials_that_eks_injects_for_the_operator_are_not_inherited():
+    names = ("AWS_REGION", "AWS_ROLE_ARN", "AWS_WEB_IDENTITY_TOKEN_FILE", "AWS_CONTAINER_AUTHORIZATION_TOKEN_FILE")
+    env = [{"name": name, "value": "x"} for name in names]
+    assert inherited_from({"spec": {"containers": [{"env": env}]}})["env"] == env[:1]

@@ -1,5 +1,8 @@
 {{- range include "stowplan.components" . | fromJsonArray }}
 {{- range include "stowplan.kustomization" (list $ (printf "components/%s" .)) | fromJsonArray }}
+{{- if and (eq .kind "ServiceAccount") (eq .metadata.name "stowplan-simulation") $.Values.simulations.jobs.serviceAccountAnnotations }}
+{{- $_ := set .metadata "annotations" (deepCopy $.Values.simulations.jobs.serviceAccountAnnotations) }}
+{{- end }}
 {{- include "stowplan.print" (list $ .) }}
 {{- end }}
 {{- end }}

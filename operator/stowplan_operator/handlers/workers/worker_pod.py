@@ -28,6 +28,8 @@ _SHAPES: Final[Mapping[type, str]] = {dict: "a mapping", list: "a list of mappin
 _STRING_MAPS: Final = ("nodeSelector", "labels", "annotations")
 _OPERATOR_CONTAINER: Final = "operator"
 _LONGEST: Final = 65_536
+_NOT_SHARED: Final = ("STOWPLAN_", "AWS_ROLE_ARN", "AWS_WEB_IDENTITY_TOKEN_FILE", "AWS_CONTAINER_")
+"""Prefixes of the operator's own variables. EKS injects those of AWS for each pod's account, unless they are set."""
 
 
 def read_worker_pod(source: str) -> dict[str, Any]:
@@ -92,7 +94,7 @@ def _is_shared(variable: Mapping[str, Any]) -> bool:
     if name.upper().endswith("_PROXY"):
         return True
     source = mapping(variable.get("valueFrom"))
-    return not name.startswith("STOWPLAN_") and source.keys() <= {"configMapKeyRef", "fieldRef"}
+    return not name.startswith(_NOT_SHARED) and source.keys() <= {"configMapKeyRef", "fieldRef"}
 
 
 def with_settings(template: Mapping[str, Any], settings: Mapping[str, Any]) -> dict[str, Any]:
