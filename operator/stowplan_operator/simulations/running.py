@@ -13,6 +13,7 @@ from stowplan_autoscaling.drills import DrillReport
 from stowplan_autoscaling.experiment import ComparisonReport, ExecutorError, Failures, Plan, WorkerLostError
 from stowplan_autoscaling.experiment.executors.executor import Silent
 from stowplan_autoscaling.experiment.executors.runner import Progress, RunFailedError
+from stowplan_autoscaling.fitting.quality.trust import ShortHistoryError
 from stowplan_autoscaling.inputs.errors import FieldError, InputError
 from stowplan_autoscaling.text.terms import resource_terms
 from stowplan_autoscaling.tuning.result import TuningReport
@@ -118,6 +119,8 @@ def _run_errors(scenario: Scenario) -> Iterator[None]:
     """Turn the errors of a question into RunError."""
     try:
         yield
+    except ShortHistoryError as error:
+        raise RunError(PROMETHEUS_UNAVAILABLE, f"Prometheus has too little history so far: {error.problem}") from None
     except InputError as error:
         raise RunError(INVALID, str(scenario.about_resource(error))) from None
     except (FieldError, ProfileError) as error:

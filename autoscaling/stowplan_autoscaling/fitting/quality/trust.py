@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Sequence
+from collections.abc import Mapping, Sequence
 from dataclasses import replace
 from typing import Final
 
@@ -25,6 +25,18 @@ _OFTEN: Final = 0.05
 """A state causes a warning if it holds for more than this share of the window."""
 
 
+class ShortHistoryError(InputError):
+    """The window has too little data, as it has for a few minutes after Prometheus was installed."""
+
+    def __init__(self, seconds: int) -> None:
+        self.problem = f"only {duration(seconds)} of the window have CPU data and {duration(SHORTEST)} are needed"
+        super().__init__("history", "", "", f"{self.problem}: check the window ({Term.WINDOW})")
+
+    def naming(self, originals: Mapping[str, str]) -> InputError:
+        """Return this error, which names no file."""
+        return self
+
+
 def trimmed(history: History, out: Output) -> History:
     """Return the part of the window that has CPU data, and warn of gaps. Raises InputError if it is too short."""
     times = history.times
@@ -36,8 +48,7 @@ def trimmed(history: History, out: Output) -> History:
     else:
         start = end = history.start
     if end - start < SHORTEST:
-        message = f"only {duration(end - start)} of the window have CPU data and {duration(SHORTEST)} are needed"
-        raise InputError("history", "", "", f"{message}: check the window ({Term.WINDOW})")
+        raise ShortHistoryError(end - start)
     if (start, end) != (history.start, history.end):
         out.warn(
             f"history: there is data only from {timestamp(start)} to {timestamp(end)}, so the run covers "
