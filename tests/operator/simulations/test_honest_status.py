@@ -176,3 +176,10 @@ def test_an_undo_says_what_became_of_its_change_night_after_night(run, tmp_path)
         assert (summary["outcome"], payback["outcome"], payback.get("savingPerMonth")) == (outcome, outcome, saving)
         assert ("saving" in summary) == (saving is not None)
         assert summary["message"].startswith(opening)
+
+
+@pytest.mark.parametrize(("message", "word"), [("Caution: pods wait.", "Caution"), ("No harm found.", "NoHarm")])
+def test_an_answer_of_an_earlier_release_gets_its_word_from_its_message(message, word):
+    simulation = Scheduled({})
+    simulation.after({**answer("NoHarm", 1), "message": message})
+    assert simulation.status["summary"]["headline"] == word

@@ -123,6 +123,9 @@ def _is_current(last: Result, ready: Condition) -> bool:
 
 def _summary(answer: Result, line: str) -> dict[str, Any]:
     columns = {name: answer[name] for name in fields_of(Summary) if name in answer}
+    if "outcome" in columns and text(answer.get("message")).startswith("Caution:"):
+        # Releases before 0.11.0 stored this word only in the message.
+        columns.setdefault("headline", "Caution")
     if "advice" in answer:
         columns["outcome"] = advice_outcome(mapping(answer["advice"]))
     elif outcome := payback_outcome(answer):
