@@ -273,6 +273,8 @@ tests:
   - {series: 'stowplan_condition{kind="SchedulerProfile",name="shadow",type="Unserved"}', values: 1x20}
   - {series: 'stowplan_condition{kind="SchedulerProfile",name="paused",type="Unserved"}', values: 1x20}
   - {series: 'stowplan_condition{kind="SchedulerProfile",name="paused",type="Paused"}', values: 1x20}
+  - {series: 'stowplan_deleted_profile_pending_pods{scheduler_name="gone"}', values: 2x20}
+  - {series: 'stowplan_deleted_profile_pending_pods{scheduler_name="unused"}', values: 0x20}
   - {series: 'stowplan_namespace_profile_missing{name="batch",profile="pakc"}', values: 1x20}
   alert_rule_test:
   - {alertname: StowplanPodsNotScheduled, eval_time: 5m, exp_alerts: []}
@@ -282,6 +284,10 @@ tests:
     exp_alerts:
     - exp_labels: {severity: warning, name: shadow}
       exp_annotations: {summary: Nobody schedules the pods of a SchedulerProfile., description: 'Run: kubectl describe sprof shadow'}
+    - exp_labels: {severity: warning, scheduler_name: gone}
+      exp_annotations:
+        summary: Nobody schedules the pods of a SchedulerProfile.
+        description: 'The profile was deleted. Run: kubectl get pods -A --field-selector spec.schedulerName=gone'
   - alertname: StowplanNamespaceProfileMissing
     eval_time: 15m
     exp_alerts:

@@ -46,11 +46,14 @@ groups:
     expr: |
       max by (name) (stowplan_condition{kind="SchedulerProfile",type="Unserved"}) == 1
         unless max by (name) (stowplan_condition{kind="SchedulerProfile",type="Paused"}) == 1
+      or max by (scheduler_name) (stowplan_deleted_profile_pending_pods) > 0
     for: 10m
     labels: {severity: warning}
     annotations:
       summary: Nobody schedules the pods of a SchedulerProfile.
-      description: "Run: kubectl describe sprof {{ $labels.name }}"
+      description: >-
+        {{ if $labels.name }}Run: kubectl describe sprof {{ $labels.name }}{{ else }}The profile was deleted.
+        Run: kubectl get pods -A --field-selector spec.schedulerName={{ $labels.scheduler_name }}{{ end }}
   - alert: StowplanPodsNotRouted
     expr: max by (name) (stowplan_condition{kind="SchedulerProfile",type="Unrouted"}) == 1
     for: 10m

@@ -83,6 +83,9 @@ def test_a_newcomer_needs_kubectl_alone(bench: OperatorBench, operator: Operator
     kubectl("delete", "sprof", "newcomer", "--timeout=30s")
     bench.wait_without_workers(operator)
     assert bench.kubectl.get("configmap", "stowplan-accepted", "--namespace", NAMESPACE).get("data", {}) == {}
+    bench.create_pods("newcomer", "orphan", 2)
+    series = 'stowplan_deleted_profile_pending_pods{scheduler_name="newcomer"} 2.0'
+    operator.until(lambda: series in operator.get("/metrics").text, "the pods of the deleted profile are counted")
 
 
 def test_a_memory_that_somebody_deletes_or_edits_is_put_right_though_nothing_else_happens(

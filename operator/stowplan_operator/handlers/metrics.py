@@ -49,6 +49,12 @@ class OperatorMetrics:
             ["name", "profile"],
             **made,
         )
+        self.orphaned_pods = Gauge(
+            "stowplan_deleted_profile_pending_pods",
+            "Pending pods with the schedulerName of a deleted SchedulerProfile.",
+            ["scheduler_name"],
+            **made,
+        )
         self.pools = PoolMetrics(self.registry)
         self.registry.register(_Conditions(objects))
         ProcessCollector(registry=self.registry)

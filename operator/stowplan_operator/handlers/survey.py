@@ -9,14 +9,13 @@ import time
 from collections.abc import Callable
 from typing import Final
 
-from prometheus_client import Gauge
-
 from stowplan_operator.api.call import Call
 from stowplan_operator.api.client import ApiClient
 from stowplan_operator.api.errors import ApiError
 from stowplan_operator.api.events import EventRecord, EventWriter, ObjectReference
 from stowplan_operator.worker.profile_work import PROFILE_LABEL
 
+from .metrics import OperatorMetrics
 from .transitions import WARNING
 
 log = logging.getLogger("stowplan.operator")
@@ -31,20 +30,24 @@ _TABLE: Final = "application/json;as=Table;v=v1;g=meta.k8s.io"
 class Survey:
     """The polling of one term. `pending` has pods by schedulerName, and `changed` is called when it changes."""
 
-    def __init__(self, client: ApiClient, events: EventWriter, missing: Gauge, changed: Callable[[], None]) -> None:
+    def __init__(
+        self, client: ApiClient, events: EventWriter, metrics: OperatorMetrics, changed: Callable[[], None]
+    ) -> None:
         self._client = client
         self._events = events
-        self._missing = missing
+        self._missing = metrics.missing_profiles
+        self._orphaned = metrics.orphaned_pods
+        self._deleted: set[str] = set()
         self._changed = changed
         self._unserved: frozenset[str] = frozenset()
         self._profiles: set[str] | None = None
         self._warned_at: dict[tuple[str, str], float] = {}
         self.pending: dict[str, int] = {}
 
-    def want(self, unserved: frozenset[str], profiles: set[str]) -> None:
-        """Set the schedulerNames whose pods are counted, and the names of the profiles that exist."""
-        self._unserved, self._profiles = unserved, profiles
-        self.pending = {name: count for name, count in self.pending.items() if name in unserved}
+    def want(self, unserved: frozenset[str], profiles: set[str], deleted: set[str]) -> None:
+        """Set the schedulerNames of unserved and of deleted profiles, and the names of the profiles that exist."""
+        self._unserved, self._profiles, self._deleted = unserved | deleted, profiles, deleted
+        self.pending = {name: count for name, count in self.pending.items() if name in self._unserved}
 
     async def run(self) -> None:
         """Poll until cancelled. A failure is logged once, and leaves the last findings."""
@@ -63,6 +66,7 @@ class Survey:
                     has_failed = False
         finally:
             self._missing.clear()
+            self._orphaned.clear()
 
     async def _count_pods(self) -> None:
         for name in sorted(self._unserved):
@@ -72,8 +76,13 @@ class Survey:
             reply = await self._client.call(Call("GET", "/api/v1/pods", query, accept=_TABLE))
             count = len(reply.sure().json().get("rows") or ())
             if self.pending.get(name) != count:
+                if name in self._deleted and not self.pending.get(name) and count:
+                    log.warning("pending pods name a deleted profile", extra={"schedulerName": name, "pods": count})
                 self.pending[name] = count
                 self._changed()
+        self._orphaned.clear()
+        for name in self._deleted:
+            self._orphaned.labels(name).set(self.pending.get(name, 0))
 
     async def _check_labels(self) -> None:
         if self._profiles is None:

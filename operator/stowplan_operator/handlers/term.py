@@ -106,7 +106,7 @@ class Term:
         self._writer = StatusWriter(client, events, objects)
         self._leases = GroupLeases(client, settings.namespace)
         self._models = ModelChecking(self._wake.set)
-        self._survey = Survey(client, events, metrics.missing_profiles, self._wake.set)
+        self._survey = Survey(client, events, metrics, self._wake.set)
         self._pools = NodePools(
             client,
             events,
@@ -273,10 +273,12 @@ class Term:
         """Write what differs, in the order that lets a crash at any moment be made up for. Raises ApiError, OSError."""
         if not self._may_go_on():
             return
-        self._survey.want(desired.unserved, {each.name for each in self._objects.of(PROFILE)})
         if self._simulations is not None:
             self._simulations.carry_out(desired.simulations)
         self._wait_for(await self._memory.save(desired.memory))
+        profiles = self._objects.of(PROFILE)
+        deleted = set(self._memory.deleted) - {profile.scheduler_name for profile in profiles}
+        self._survey.want(desired.unserved, {profile.name for profile in profiles}, deleted)
         if not self._may_go_on():
             return
         self._child_groups = {name for name, group in desired.groups.items() if group.runtime == CHILD}

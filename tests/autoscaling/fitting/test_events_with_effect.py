@@ -8,7 +8,7 @@ from stowplan_autoscaling.fitting.events import sums
 from stowplan_autoscaling.fitting.events.messages import messages_of
 from stowplan_autoscaling.fitting.survey.symptoms import symptoms_of
 from stowplan_operator.snapshot.redaction import redact_dump
-from support.broken_dumps import condition, dumped, event, node, workload
+from support.broken_dumps import condition, dumped, event, node, pending, workload
 
 READY = {"phase": "Running", "conditions": [condition("Ready", "True")]}
 
@@ -183,3 +183,18 @@ def test_a_deployment_that_has_long_had_no_pods_is_down():
     deployment["status"] = {"conditions": [condition("Available", "False", "MinimumReplicasUnavailable")]}
     (found,) = symptoms(deployment, replica_set)
     assert found.title == "Deployment shop/api has had no ready pod for 4 h"
+
+
+@pytest.mark.parametrize(
+    ("created", "status", "causes"),
+    [
+        ("11:57", {"phase": "Pending"}, ["scheduler"]),
+        ("11:59", {"phase": "Pending"}, []),
+        ("11:57", pending(), []),
+        ("11:57", {"phase": "Pending", "nominatedNodeName": "starting"}, []),
+    ],
+)
+def test_a_pod_that_its_scheduler_has_not_tried_is_named_after_two_minutes(created, status, causes):
+    objects = workload(status, node_name=None, schedulerName="packer")
+    objects[-1]["metadata"]["creationTimestamp"] = at(created)
+    assert [found.cause for found in symptoms(*objects)] == causes

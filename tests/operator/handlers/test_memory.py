@@ -8,6 +8,7 @@ import gzip
 import json
 import random
 from collections.abc import Callable
+from dataclasses import replace
 from typing import Any
 
 import pytest
@@ -233,3 +234,25 @@ def test_profiles_without_room_are_named_in_the_log_once(desk: Desk, own_log: py
     (record,) = own_log.records
     assert record.__dict__["profiles"] == "a"
     assert desk.server.writes == 1
+
+
+def test_the_name_of_a_deleted_profile_outlasts_a_restart_until_a_profile_has_it_again(desk):
+    packer = replace(accepted("a"), spec={"schedulerName": "packer"})
+    shadow = replace(accepted("b"), spec={"schedulerName": "volcano", "rollout": {"mode": "Shadow"}})
+    default = replace(accepted("c"), spec={"schedulerName": "default-scheduler"})
+    desk.save(memory_of(packer, shadow, default))
+    for _ in range(2):
+        desk.store = MemoryStore(desk.server, "system", lambda: None)
+        desk.load()
+        desk.save({})
+        assert (desk.store.deleted, desk.server.writes) == (("packer",), 2)
+    desk.save(memory_of(packer))
+    assert desk.store.deleted == ()
+
+
+def test_a_user_can_remove_the_names_of_deleted_profiles(desk):
+    desk.save(memory_of(replace(accepted("a"), spec={"schedulerName": "packer"})))
+    desk.save({})
+    desk.watched("MODIFIED", desk.server.put({"metadata": {}}))
+    desk.save({})
+    assert (desk.store.deleted, desk.server.writes) == ((), 2)

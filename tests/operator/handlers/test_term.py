@@ -64,6 +64,7 @@ class Silent:
 
     connection: object = None
     memory: Mapping[str, Any] = {}
+    deleted = ()
     has_ended = False
     failed = None
 

@@ -30,6 +30,8 @@ from .holders import blocked_drain, selector_sharer, volume_holder
 _HPA: Final = "HorizontalPodAutoscaler"
 _KILLED: Final = 137
 """A container has this exit code after an OOM kill, but also after a failed probe."""
+_UNSERVED_SECONDS: Final = 120
+"""A scheduler that runs has tried a new pod within this time, also across a change of its leader."""
 
 
 class _BadCondition(NamedTuple):
@@ -153,7 +155,8 @@ class _Statuses:
         if str(node) in self._lost_nodes:
             return None
         if not node:
-            return self._why_pending(pod) if self._dump.has_lasted(dig(pod, "metadata", "creationTimestamp")) else None
+            created = dig(pod, "metadata", "creationTimestamp")
+            return self._why_pending(pod) if self._dump.has_lasted(created) or self._is_unserved(pod) else None
         if failure := container_failure(pod):
             cause = "image" if "Image" in failure.reason else "crash"
             if failure.reason in _NOT_CREATED:
@@ -171,6 +174,14 @@ class _Statuses:
                 return _Symptom("readiness-gate", _closed_gate(pod))
             return _Symptom("not-started" if _has_no_log(pod) else "unready")
         return None
+
+    def _is_unserved(self, pod: Object) -> bool:
+        """Return whether a pod names a scheduler that has not even tried it, as after its profile was deleted."""
+        scheduler = dig(pod, "spec", "schedulerName") or DEFAULT_SCHEDULER_NAME
+        is_tried = condition_of(pod, "PodScheduled") or dig(pod, "status", "nominatedNodeName")
+        if scheduler == DEFAULT_SCHEDULER_NAME or is_tried:
+            return False
+        return self._dump.has_lasted(dig(pod, "metadata", "creationTimestamp"), _UNSERVED_SECONDS)
 
     def _why_pending(self, pod: Object) -> _Symptom | None:
         """Return the symptom of a pod without a node. Placeholders and the gated pods of a job queue may wait."""

@@ -24,6 +24,7 @@ _DRAINING: Final = "{names} {nodes:has|have} been draining for {lasted:duration}
 CODES: Final = {
     SYMPTOM: Code(
         when="The snapshot of `stowplan plan` shows a failing container, a pod that has been unready for 20 minutes, "
+        "a pod that its custom scheduler has not tried for two minutes, "
         "or another of these states that has lasted ten minutes, and no run finds its cause. Events start it only "
         "[with an effect](rules/causes.md#events). Only the baseline has this finding.",
         causes={

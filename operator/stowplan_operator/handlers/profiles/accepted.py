@@ -69,11 +69,13 @@ class Stored:
     """The ConfigMap's `data` and `binaryData`, by name of the profile; what is compressed is in the latter.
 
     `left_out`: names of profiles for which there is no room.
+    `deleted`: the schedulerNames of deleted profiles, the latest last. An annotation holds them.
     """
 
     data: Mapping[str, str] = field(default_factory=dict)
     binary: Mapping[str, bytes] = field(default_factory=dict)
     left_out: tuple[str, ...] = field(default=(), compare=False)
+    deleted: tuple[str, ...] = ()
 
 
 def encode_memory(memory: Memory, most: int = MOST_BYTES) -> Stored:

@@ -10,6 +10,7 @@ import binascii
 import logging
 import time
 from collections.abc import Callable, Mapping
+from dataclasses import replace
 from typing import Any, Final
 
 import msgspec
@@ -24,12 +25,16 @@ from stowplan_operator.handlers.listing import CONFIG_MAPS
 from stowplan_operator.handlers.names import MANAGED_BY, MEMORY, OPERATOR_MANAGER
 from stowplan_operator.handlers.observed import mapping, text
 from stowplan_operator.handlers.write_budget import WriteBudget
+from stowplan_scheduler.config.defaults import DEFAULT_SCHEDULER_NAME
 
 from .accepted import Memory, Stored, decode_memory, encode_memory
 
 log = logging.getLogger("stowplan.operator")
 
 _WATCHED: Final = msgspec.structs.replace(CONFIG_MAPS, field_selector=f"metadata.name={MEMORY}")
+_DELETED_ANNOTATION: Final = "stowplan.io/deleted-schedulers"
+_MOST_DELETED: Final = 10
+"""The pods of each remembered name are counted with a request of their own."""
 
 
 class MemoryStore:
@@ -56,6 +61,11 @@ class MemoryStore:
         self._budget = WriteBudget()
         self.memory: Memory = {}
 
+    @property
+    def deleted(self) -> tuple[str, ...]:
+        """Return the schedulerNames of the profiles that were deleted last. Users may remove them."""
+        return self._there.deleted
+
     async def load(self) -> None:
         """Read it. Raises ApiError, but not if it is absent: then nothing is remembered."""
         reply = await self._client.call(Call("GET", CONFIG_MAPS.path(MEMORY, self._namespace)))
@@ -69,7 +79,10 @@ class MemoryStore:
 
     async def save(self, memory: Memory) -> float:
         """Write it if it differs; 0, or the seconds that this has to wait. Raises ApiError."""
-        stored = encode_memory(memory)
+        served = _scheduler_names(memory)
+        known = dict.fromkeys([*self.deleted, *sorted(_scheduler_names(self.memory))])
+        deleted = tuple(name for name in known if name not in served)
+        stored = replace(encode_memory(memory), deleted=deleted[-_MOST_DELETED:])
         if self._written is None or stored.left_out != self._written.left_out:
             self._tell(stored.left_out)
         if stored != self._there:
@@ -93,6 +106,8 @@ class MemoryStore:
             "data": dict(stored.data),
             "binaryData": {name: base64.b64encode(value).decode() for name, value in stored.binary.items()},
         }
+        if stored.deleted or self.deleted:
+            body["metadata"]["annotations"] = {_DELETED_ANNOTATION: ",".join(stored.deleted)}
         found = await apply_object(
             self._client, CONFIG_MAPS, MEMORY, OPERATOR_MANAGER, body, namespace=self._namespace, force=True
         )
@@ -141,9 +156,18 @@ class MemoryStore:
         return self._there != before
 
 
+def _scheduler_names(memory: Memory) -> set[str]:
+    """Return the names under which profiles have scheduled pods, except the one that kube-scheduler takes back."""
+    names = {text(entry.spec.get("schedulerName")) for entry in memory.values() if entry.active}
+    return names - {"", DEFAULT_SCHEDULER_NAME}
+
+
 def _stored(value: Mapping[str, Any]) -> Stored:
     data = {name: text(content) for name, content in mapping(value.get("data")).items()}
-    return Stored(data, {name: _bytes(content) for name, content in mapping(value.get("binaryData")).items()})
+    binary = {name: _bytes(content) for name, content in mapping(value.get("binaryData")).items()}
+    annotations = mapping(mapping(value.get("metadata")).get("annotations"))
+    deleted = text(annotations.get(_DELETED_ANNOTATION)).replace(",", " ").split()
+    return Stored(data, binary, deleted=tuple(deleted))
 
 
 def _bytes(content: object) -> bytes:
