@@ -31,12 +31,37 @@ def read_objects(path: str, stdin: BinaryIO | None = None, skip: Callable[[str],
     """
     if path != STDIN and Path(path).is_dir():
         found: dict[object, Object] = {}
-        for each in (one for file in find_files([path]) for one in read_objects(file, None, skip or (lambda _: None))):
+        for _, each in _in_folder(path, skip or (lambda _: None)):
             uid = dig(each, "metadata", "uid")
             found.setdefault((each["kind"], key_of(each), str(uid)) if uid else len(found), each)
         return list(found.values())
+    return _in_file(path, stdin, skip, strays=("Simulation",))
+
+
+def files_with(described: str, folder: str) -> list[str]:
+    """Return the files of a folder that hold the object which an InputError names."""
+    if not described or not folder or not Path(folder).is_dir():
+        return []
+    files = []
+    for file, value in _in_folder(folder, lambda _: None):
+        kind, key = value["kind"], key_of(value)
+        names = (f"{kind} {key.path}", f"{kind} {key.name}") if key.name else (kind, f"{kind} (no name)")
+        if described in names and file not in files:
+            files.append(file)
+    return files
+
+
+def _in_folder(folder: str, skip: Callable[[str], None]) -> Iterator[tuple[str, Object]]:
+    for file in find_files([folder]):
+        for value in _in_file(file, None, skip, strays=("Simulation", "KubeSchedulerConfiguration")):
+            yield file, value
+
+
+def _in_file(
+    path: str, stdin: BinaryIO | None, skip: Callable[[str], None] | None, *, strays: Sequence[str]
+) -> list[Object]:
     with open_source(path, max_bytes=None, stdin=stdin, progress=Progress(None, 0)) as opened:
-        documents = read_documents(opened.stream, opened.name, opened.format, skip=skip, strays=("Simulation",))
+        documents = read_documents(opened.stream, opened.name, opened.format, skip=skip, strays=strays)
         return [
             each
             for value, place, kind, version in documents
@@ -51,7 +76,8 @@ def _unpacked(value: Any, kind: str, version: str, source: str) -> Iterator[Obje
         raise InputError(source, "", "", f"must hold Kubernetes objects, got {found}")
     kind, version = value.get("kind") or kind, value.get("apiVersion") or version
     if not isinstance(kind, str) or not kind:
-        raise InputError(source, "", "kind", "must be set: not a Kubernetes object")
+        cause = "the list may be cut off" if "items" in value else "not a Kubernetes object"
+        raise InputError(source, "", "kind", f"must be set: {cause}")
     if kind.endswith("List") and isinstance(value.get("items"), list):
         inner = kind.removesuffix("List")
         for item in value["items"]:

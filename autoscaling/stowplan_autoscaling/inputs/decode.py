@@ -26,6 +26,7 @@ from stowplan_scheduler.objects import (
 )
 
 from .errors import FieldError, shown
+from .formats.yaml_reader import whole_number
 
 ClusterObject = watched.ApiObject | Deployment | DaemonSet | Job | ResourceClaimTemplate
 
@@ -143,9 +144,12 @@ def _decode_slowly(kind: str, value: Any) -> ClusterObject:
         raise explain(error, value) from None
 
 
+_PLAIN: Final = msgspec.json.Decoder(float_hook=lambda text: whole_number(msgspec.json.decode(text), text))
+
+
 def plain(value: Any) -> Any:
     """Raw JSON decoded to plain values; plain values as they are. Raises DecodeError."""
-    return msgspec.json.decode(value) if isinstance(value, msgspec.Raw) else value
+    return _PLAIN.decode(value) if isinstance(value, msgspec.Raw) else value
 
 
 def without_nulls(value: Any) -> Any:

@@ -10,8 +10,8 @@ from typing import Any, BinaryIO, Final, NamedTuple
 import msgspec
 
 from .cluster_input import Place
-from .decode import plain, read_head
-from .errors import FieldError, InputError
+from .decode import plain
+from .errors import InputError
 from .formats.json_reader import malformed, read_json, without_logs
 from .formats.sources import Format
 from .formats.yaml_reader import read_yaml
@@ -20,7 +20,7 @@ from .managed_schedulers.eks import EKS, as_object
 _STRAY_KINDS: Final = frozenset({"KubeSchedulerConfiguration", EKS.kind, "Simulation"})
 """They are often kept beside manifests, and are given to a command in other ways."""
 
-_KIND: Final = re.compile(rb"""^["']?kind["']?\s*:|"kind"\s*:""", re.MULTILINE)
+_KIND: Final = re.compile(rb"""^["']?kind["']?\s*:|"kind"\s*:|^items:\s+- apiVersion:""", re.MULTILINE)
 _SKIPPED: Final = ": skipped: "
 _LISTED_SKIPS: Final = 5
 _PEEK: Final = 1 << 20
@@ -91,15 +91,20 @@ def plain_object(value: Any, place: Place) -> Any:
 
 
 def _kind_of(document: Document) -> str:
+    """Return an object's kind, "?" for a damaged object, which its reader reports, and "" for any other document."""
     try:
-        kind = read_head(document.value).kind or document.kind
-        return kind or read_head(as_object(plain(document.value))).kind or ""
-    except (FieldError, msgspec.DecodeError, UnicodeDecodeError, RecursionError):
-        # A broken object is reported by whoever takes it in.
-        value = document.value
-        if isinstance(value, msgspec.Raw):
-            return "?" if _KIND.search(bytes(value)) else ""
-        return "?" if isinstance(value, dict) and "kind" in value else ""
+        value = as_object(plain(document.value))
+    except (msgspec.DecodeError, UnicodeDecodeError, RecursionError):
+        return "?" if _KIND.search(bytes(document.value)) else ""
+    if not isinstance(value, dict):
+        return ""
+    has_version = isinstance(value.get("apiVersion"), str)
+    if not (kind := value.get("kind")):
+        # kubectl writes the kind of a list last, so a list that was cut off has none.
+        return "?" if has_version and "items" in value else document.kind
+    # Logs, Helm values and the reports of other tools have a key "kind" too. Kustomize needs no apiVersion.
+    is_object = has_version or kind == "Kustomization" or not value.keys().isdisjoint({"metadata", "spec", "items"})
+    return str(kind) if is_object else ""
 
 
 def _documents(

@@ -88,6 +88,11 @@ def read_yaml(data: bytes, source: str, *, is_lenient: bool = False) -> Iterator
         parser.dispose()
 
 
+def whole_number(number: float, text: str) -> float:
+    """Return a whole number with an exponent as an integer, as kubectl does. Go's YAML writer gives 1e+09."""
+    return int(number) if "e" in text.lower() and number.is_integer() and abs(number) < 2**63 else number
+
+
 def check_utf8(data: bytes, source: str) -> None:
     """Raises InputError for bytes that are not text in UTF-8."""
     try:
@@ -252,7 +257,7 @@ class _Composer:
                 and isinstance(stack[-1].container, dict)
             ):
                 return number_key(value)  # a number as key: Kubernetes' reader makes it a text as well
-            return value
+            return whole_number(value, text) if type(value) is float else value
         if event.implicit[1] or event.tag == "!":
             return text
         return self._tagged(event, text)
