@@ -573,3 +573,30 @@ def test_a_file_that_another_overlay_includes_is_named(includer, is_named):
     answer = merge_answer(merge_into(advised({"web": workload("web", SIZE)}, ("web", CPU, "50m"))[0], Path("prod")))
     headline = "Caution: the edited file is also part of staging." if is_named else "Edited 1 value in 1 file."
     assert answer.blocks[0].text == headline
+
+
+SHARED = "resources: {{ toJson .Values.resources }}"
+OWN_LIMIT = "resources: {requests: {{ toJson .Values.resources.requests }}, limits: {memory: 1Gi} }"
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize(
+    ("init", "path", "amount", "outcome"),
+    [
+        (SHARED, MEMORY, "2Gi", "2Gi"),
+        (SHARED, LIMIT, "6Gi", "6Gi"),
+        ("resources: {requests: {memory: 1Gi} }", MEMORY, "2Gi", "1Gi"),
+        (SHARED, LIMIT, "2Gi", "sets other fields too"),
+        (f"restartPolicy: Always, {SHARED}", MEMORY, "2Gi", "sets other fields too"),
+        (OWN_LIMIT, MEMORY, "2Gi", "more than its limit"),
+    ],
+)
+def test_a_key_that_also_sizes_an_init_container_is_edited_where_that_is_safe(chart, init, path, amount, outcome):
+    write({"web/templates/web.yaml": f"{template()}      initContainers: [ {{name: copy, {init} }} ]\n"})
+    write({PROD: "resources:\n  limits: {memory: 4Gi}\n"})
+    if not outcome.endswith("Gi"):
+        assert outcome in left_of(("web", path, amount))
+        return
+    merge = merge_into(advised(installed(), ("web", path, amount))[0], PROD)
+    web, of_init = installed()["web"], (*APP[:3], "initContainers", 0, *path[-3:])
+    assert (merge.left, value_at(web, path), value_at(web, of_init)) == ([], amount, outcome)

@@ -94,6 +94,8 @@ class Field:
         """False if the object has its values as a text, which a new field or a patch would replace whole."""
         self.key = written_key(rendered)
         self.value = value_at(rendered, path)
+        self.followers: Sequence[FieldPath] = ()
+        """The paths of the object's other fields that may change with this one."""
 
 
 Place = Written | Added | Patched

@@ -17,7 +17,7 @@ from stowplan_autoscaling.inputs.errors import InputError
 
 from .places import WORD, Field
 from .rendering import Drafts
-from .values import Rendered
+from .values import FieldPath, Rendered
 
 P = TypeVar("P", bound=Hashable)
 """The type of a place."""
@@ -48,6 +48,8 @@ class Probe(Generic[P]):
         self.fields = set(fields)
         self.sources: dict[Field, P] = {}
         """The place that decides the value of each field, if one of the candidates does."""
+        self.followers: dict[Field, list[FieldPath]] = {}
+        """Those followers of each field that its source sets too."""
         self._uses: Counter[P] = Counter()
         markers = writer.markers({place: field for field in fields for place in candidates(field)})
         pending = [list(markers)] if markers else []
@@ -64,10 +66,15 @@ class Probe(Generic[P]):
                 self._read(rendered, fields, {str(markers[place]): place for place in places})
 
     def _read(self, rendered: Rendered, fields: Sequence[Field], by_marker: Mapping[str, P]) -> None:
+        # Two containers of a pod can have the same follower, which counts once.
+        allowed: dict[tuple[int, str], P] = {}
         for field in fields:
             for value in rendered.named(field.key):
                 if (marker := str(value_at(value, field.path))) in by_marker:
                     self.sources[field] = by_marker[marker]
+                    self.followers[field] = [path for path in field.followers if str(value_at(value, path)) == marker]
+                    allowed |= {(id(value), str(path)): by_marker[marker] for path in self.followers[field]}
+        self._uses.subtract(allowed.values())
         self._uses.update(by_marker[text] for text in texts_in(list(rendered.objects)) if text in by_marker)
 
     def exclusive(self, wanted: Mapping[Field, Any]) -> dict[Field, P]:

@@ -20,6 +20,7 @@ from .values import (
     TIED,
     AdvisedValue,
     EditedValue,
+    FieldPath,
     Merge,
     as_written,
     effective_value,
@@ -43,6 +44,7 @@ class Selection:
         self.wanted: dict[Field, AdvisedValue] = {}
         self._target, self._record_file, self._merge = target, record_file, merge
         self._blocked: set[tuple[str, ...]] = set()
+        self._followers: dict[Field, list[FieldPath]] = {}
         self._record: Object = {}
         if record_file.is_file():
             self._record = dict(at(YamlText(record_file.read_bytes(), shown_path(record_file)).value))
@@ -99,7 +101,9 @@ class Selection:
             for number, finder in enumerate(finders):
                 if number == len(probes) or not pending.keys() <= probes[number].fields:
                     probes[number : number + 1] = [Probe(render, writer, list(pending), finder)]
-                placed |= probes[number].exclusive(pending)
+                for field, place in probes[number].exclusive(pending).items():
+                    placed[field] = place
+                    self._followers[field] = probes[number].followers[field]
                 pending = {field: new for field, new in pending.items() if field not in placed}
             if not pending:
                 return placed
@@ -116,7 +120,8 @@ class Selection:
         objects = {id(value): value for value in before}
         for field in fields:
             advised = self.wanted[field].edit.new
-            objects[id(field.rendered)] = with_field(objects[id(field.rendered)], field.path, advised)
+            for path in (field.path, *self._followers.get(field, ())):
+                objects[id(field.rendered)] = with_field(objects[id(field.rendered)], path, advised)
         return list(objects.values())
 
     def accept(self, placed: Mapping[Field, Hashable], before: Sequence[Object]) -> dict[Path, bytes]:

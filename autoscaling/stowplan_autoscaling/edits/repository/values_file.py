@@ -9,14 +9,14 @@ from typing import Any, Final, NamedTuple
 
 from stowplan_autoscaling.edits.adoption import MERGED_FILE
 from stowplan_autoscaling.edits.edit import Object
-from stowplan_autoscaling.edits.fields import FieldEdit
+from stowplan_autoscaling.edits.fields import FieldEdit, value_at
 from stowplan_autoscaling.edits.helm_releases import HelmReleases
 from stowplan_autoscaling.edits.undo import ObjectRecord
 from stowplan_autoscaling.edits.yaml_text import YamlText
 from stowplan_autoscaling.inputs.errors import InputError
 from stowplan_autoscaling.inputs.formats.encoding import wide_encoding
 from stowplan_autoscaling.inputs.keys import Key
-from stowplan_autoscaling.loading.owners import at
+from stowplan_autoscaling.loading.owners import at, entries
 from stowplan_autoscaling.spec.errors import some_of
 
 from .charts import CHART_FILE, DEFAULTS_FILE, Chart
@@ -28,7 +28,7 @@ from .release_match import NoReleaseError, as_installed
 from .rendering import RenderError, shown_path
 from .selection import Selection
 from .value_keys import ValueKey, ValueKeys
-from .values import Merge, Rendered
+from .values import AdvisedValue, FieldPath, Merge, Rendered, is_higher
 
 _NO_VALUES: Final = frozenset({"templates", "charts", "crds", "files", "ci", "test", "tests", "examples", "docs"})
 """No cluster gets its values from these folders of a chart."""
@@ -92,6 +92,35 @@ def _overrides(path: Path, defaults: Path) -> bool:
     return "values" in path.name or bool(keys[0] & keys[1])
 
 
+def _init_fields(field: Field, wanted: Mapping[Field, AdvisedValue]) -> list[FieldPath]:
+    """Return the equal amounts of init containers that may follow a container's, as many charts size both by one key.
+
+    A lower limit could kill an init container, whose needs are not known. A sidecar's request adds to the pod's.
+    """
+    match field.path:
+        case (*pod, "containers", _, "resources", part, resource):
+            if part == "limits" and not is_higher(wanted[field].edit.new, field.value):
+                return []
+        case _:
+            return []
+    advised = [other.path for other in wanted if other.rendered is field.rendered]
+    paths: list[FieldPath] = [
+        (*pod, "initContainers", {"name": container.get("name", "")}, "resources", part, resource)
+        for container in entries(value_at(field.rendered, tuple(pod)), "initContainers")
+        if container.get("restartPolicy") != "Always"
+    ]
+    return [path for path in paths if path not in advised and value_at(field.rendered, path) == field.value]
+
+
+def _follower_exceeds_limit(field: Field, rendered: Rendered) -> bool:
+    """Return whether an init container's request has passed a limit of its own, which the API server would refuse."""
+    return any(
+        is_higher(value_at(value, path), value_at(value, (*path[:-2], "limits", path[-1])))
+        for value in rendered.named(field.key)
+        for path in field.followers
+    )
+
+
 class ValuesFile:
     """One merge into a values file. Nothing is written: `drafts` returns the new files."""
 
@@ -128,6 +157,8 @@ class ValuesFile:
             selection.consider_object(record, self._before.candidates(record), added)
         if not selection.wanted:
             return {}
+        for field in selection.wanted:
+            field.followers = _init_fields(field, selection.wanted)
         self._note_random_fields()
         keys = ValueKeys(self.path, self._chart.values(), set(texts_in(list(self._before.objects))))
         finders = keys.written, keys.inherited, keys.in_blocks
@@ -167,6 +198,9 @@ class ValuesFile:
             return f"the chart then {error.message}"
         except InputError as error:
             return f"the file {error.message}"
+        rendered = Rendered(after)
+        if any(_follower_exceeds_limit(field, rendered) for field in placed):
+            return "an init container would then request more than its limit"
         expected = self._selection.expected(self._before.objects, list(placed))
         if self._unexpected(expected, after):
             # A time stamp can be equal in two renderings, and differ in the next.
