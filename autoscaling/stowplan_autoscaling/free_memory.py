@@ -1,4 +1,4 @@
-"""Find how much more memory this process may use, on its machine and inside its cgroups."""
+"""Find how much more memory, and how much CPU, this process may use, on its machine and inside its cgroups."""
 
 from __future__ import annotations
 
@@ -12,19 +12,17 @@ from typing import Final, NamedTuple
 class _Controller(NamedTuple):
     """The names that one version of the memory controller uses. `cache` are the keys of memory.stat for files."""
 
-    mount: str
     limit: str
     usage: str
     cache: tuple[str, ...]
 
 
 _V1: Final = _Controller(
-    "sys/fs/cgroup/memory",
     "memory.limit_in_bytes",
     "memory.usage_in_bytes",
     ("total_inactive_file", "total_active_file"),
 )
-_V2: Final = _Controller("sys/fs/cgroup", "memory.max", "memory.current", ("inactive_file", "active_file"))
+_V2: Final = _Controller("memory.max", "memory.current", ("inactive_file", "active_file"))
 _ROOT: Final = Path("/")
 
 
@@ -37,7 +35,8 @@ def free_memory(root: Path = _ROOT) -> int | None:
 def free_in_cgroups(root: Path = _ROOT) -> int | None:
     """Return the bytes left below the tightest cgroup limit, or None without one. The page cache counts as free."""
     amounts = []
-    for folder, names in _cgroups(root):
+    for folder, is_v1 in _cgroups(root, "memory"):
+        names = _V1 if is_v1 else _V2
         # Without a limit, the file is missing or says "max".
         with suppress(OSError, ValueError):
             limit, usage = (int((folder / name).read_bytes()) for name in (names.limit, names.usage))
@@ -46,14 +45,28 @@ def free_in_cgroups(root: Path = _ROOT) -> int | None:
     return min(amounts, default=None)
 
 
-def _cgroups(root: Path) -> Iterator[tuple[Path, _Controller]]:
-    """Yield this process's cgroup and those above it. A container sees its own at the top of the mount."""
+def cpu_limit(root: Path = _ROOT) -> float | None:
+    """Return the cores of the tightest cgroup limit, or None without one."""
+    limits = []
+    for folder, is_v1 in _cgroups(root, "cpu"):
+        names = ("cpu.cfs_quota_us", "cpu.cfs_period_us") if is_v1 else ("cpu.max",)
+        # Without a limit, the file is missing or the quota is "max" or -1.
+        with suppress(OSError, ValueError):
+            quota, period = (int(word) for name in names for word in (folder / name).read_bytes().split())
+            if quota > 0:
+                limits.append(quota / period)
+    return min(limits, default=None)
+
+
+def _cgroups(root: Path, controller: str) -> Iterator[tuple[Path, bool]]:
+    """Yield this process's cgroup and those above it, and whether each is of v1. A container's own is at the top."""
     for line in _lines(root / "proc/self/cgroup"):
         controllers, _, path = line.partition(":")[2].partition(":")
-        if not controllers or "memory" in controllers.split(","):
-            names, own = _V1 if controllers else _V2, Path(path.lstrip("/"))
+        if not controllers or controller in controllers.split(","):
+            mount = root / "sys/fs/cgroup" / (controller if controllers else "")
+            own = Path(path.lstrip("/"))
             for group in (own, *own.parents):
-                yield root / names.mount / group, names
+                yield mount / group, bool(controllers)
 
 
 def _free_on_machine(root: Path) -> int | None:

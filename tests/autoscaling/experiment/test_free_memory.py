@@ -4,7 +4,7 @@ import pytest
 
 from stowplan_autoscaling.experiment.executors import local
 from stowplan_autoscaling.fitting.directory import write_files
-from stowplan_autoscaling.free_memory import free_memory
+from stowplan_autoscaling.free_memory import cpu_limit, free_memory
 from stowplan_autoscaling.loading.load import load_simulation
 from support.simulations import write
 from support.tuning import deployment, simulation
@@ -43,3 +43,21 @@ def test_only_the_default_is_lowered(tmp_path, monkeypatch, jobs, free, expected
     monkeypatch.setattr(local, "free_memory", lambda: free)
     loaded = load_simulation(write(tmp_path, simulation([deployment("web")], [])))
     assert local.LocalExecutor(jobs).jobs_for(loaded) == expected
+
+
+@pytest.mark.parametrize(
+    ("group", "files", "cores"),
+    [
+        (b"0::/", {"cpu.max": b"max 100000"}, 64),
+        (b"0::/", {"cpu.max": b"20000 100000"}, 1),
+        (b"0::/pod/job", {"pod/cpu.max": b"250000 100000", "pod/job/cpu.max": b"max 100000"}, 3),
+        (b"4:cpu,cpuacct:/pod", {"cpu/cpu.cfs_quota_us": b"200000", "cpu/cpu.cfs_period_us": b"100000"}, 2),
+        (b"4:cpu,cpuacct:/", {"cpu/cpu.cfs_quota_us": b"-1", "cpu/cpu.cfs_period_us": b"100000"}, 64),
+    ],
+)
+def test_a_cpu_limit_bounds_the_default_number_of_jobs(tmp_path, monkeypatch, group, files, cores):
+    write_files(tmp_path, {"proc/self/cgroup": group})
+    write_files(tmp_path / "sys/fs/cgroup", files)
+    monkeypatch.setattr("os.sched_getaffinity", lambda _: range(64), raising=False)
+    monkeypatch.setattr(local, "cpu_limit", lambda: cpu_limit(tmp_path))
+    assert local.LocalExecutor().jobs == cores

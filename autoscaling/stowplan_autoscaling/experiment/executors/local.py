@@ -12,11 +12,12 @@ import os
 import signal
 from collections.abc import Callable, Generator, Iterator, Sequence
 from contextlib import contextmanager, suppress
+from math import ceil
 from multiprocessing import connection, get_context, resource_tracker
 from time import monotonic
 from typing import TYPE_CHECKING, Any, Final
 
-from stowplan_autoscaling.free_memory import free_memory
+from stowplan_autoscaling.free_memory import cpu_limit, free_memory
 from stowplan_autoscaling.kernel import MINUTE
 
 from .cell import Cell, CellResult, folder_of, run_cell
@@ -48,9 +49,9 @@ _EVENT_BYTES: Final = 4 << 10
 
 def usable_cores() -> int:
     """Cores that this process may use."""
-    if hasattr(os, "sched_getaffinity"):
-        return len(os.sched_getaffinity(0))
-    return os.cpu_count() or 1
+    cores = len(os.sched_getaffinity(0)) if hasattr(os, "sched_getaffinity") else os.cpu_count() or 1
+    limit = cpu_limit()
+    return cores if limit is None else min(cores, ceil(limit))
 
 
 def _run_bytes(loaded: LoadedSimulation) -> int:
