@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import os
 from collections.abc import Mapping
 from pathlib import Path
 from typing import Final
@@ -18,12 +19,23 @@ PROPOSED: Final = "proposed"
 
 SIMULATION_FILE: Final = "simulation.yaml"
 HEADER: Final = b"# stowplan plan replaces this file and data/ when it runs again, unless you remove this line.\n"
+_GITIGNORE: Final = b"""\
+# The recording and the other results have your cluster's real names. Empty this file to commit them.
+/*
+!/patches/
+!/fixes/
+!/undo/
+!/undo-manifests/
+"""
 
 
 def claim_directory(root: str) -> None:
     """Create the directory, or check that it may be overwritten. Raises InputError, OSError."""
     with claimed(root):
         _check(root)
+        ignore = Path(root, ".gitignore")
+        if not os.path.lexists(ignore):
+            ignore.write_bytes(_GITIGNORE)
 
 
 def _check(root: str) -> None:

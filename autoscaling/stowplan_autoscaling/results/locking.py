@@ -23,7 +23,7 @@ def locked(directory: Path) -> Iterator[None]:
     except (FileExistsError, NotADirectoryError):
         raise InputError(str(directory), "", "", "is not a directory") from None
     except OSError as error:
-        raise InputError(str(directory), "", "", f"cannot be written: {error.strerror}") from None
+        raise unwritable(directory, error) from None
     key = threading.get_ident(), directory.resolve()
     with ExitStack() as stack:
         if key not in _held:
@@ -31,6 +31,12 @@ def locked(directory: Path) -> Iterator[None]:
             _held.add(key)
             stack.callback(_held.discard, key)
         yield
+
+
+def unwritable(directory: Path, error: OSError) -> InputError:
+    """Return the error about a results directory that cannot be written."""
+    message = f"cannot be written: {error.strerror}; name another directory with --results"
+    return InputError(str(directory), "", "", message)
 
 
 def _lock(directory: Path, stack: ExitStack) -> None:
@@ -44,5 +50,5 @@ def _lock(directory: Path, stack: ExitStack) -> None:
             try:
                 fcntl.flock(descriptor, fcntl.LOCK_EX | fcntl.LOCK_NB)
             except BlockingIOError:
-                message = "is in use by another run of stowplan: wait for it, or name another directory"
+                message = "is in use by another run of stowplan: wait for it, or name another directory with --results"
                 raise InputError(str(directory), "", "", message) from None

@@ -3,6 +3,7 @@
 import errno
 import json
 import os
+import subprocess
 from concurrent.futures import ThreadPoolExecutor
 
 import pytest
@@ -11,6 +12,7 @@ from click.testing import CliRunner
 from autoscaling.cosim.scenes import deployment, node
 from stowplan_autoscaling.experiment import read_comparison
 from stowplan_autoscaling.experiment.storage.directory import MARKER_FILE
+from stowplan_autoscaling.fitting.directory import claim_directory, write_files
 from stowplan_autoscaling.loading.checks import totals
 from stowplan_autoscaling.report.runs import load_runs
 from stowplan_autoscaling.results.folder import replace_file
@@ -60,6 +62,7 @@ def test_a_directory_in_use_is_refused_until_the_other_run_ends(tmp_path, comman
         result = other.submit(stowplan, *arguments).result()
     assert result.exit_code == 2
     assert "is in use by another run" in result.stderr
+    assert "with --results" in result.stderr
     assert list((tmp_path / "out").iterdir()) == []
     assert stowplan(*arguments, *(["--no-report", "-j1"] if command == "compare" else [])).exit_code == 0
 
@@ -81,6 +84,22 @@ def test_a_failed_write_leaves_the_old_file_and_no_draft(tmp_path, monkeypatch):
     with pytest.raises(OSError, match="No space"):
         replace_file(path, b"after")
     assert [(each.name, each.read_text()) for each in tmp_path.iterdir()] == [("report.html", "before")]
+
+
+def test_git_sees_only_the_patches_of_the_results(tmp_path):
+    patches = ["fixes/one/a.yaml", "patches/a.yaml", "undo-manifests/a.yaml", "undo/a.yaml"]
+    claim_directory(str(tmp_path))
+    write_files(tmp_path, dict.fromkeys([*patches, "recording.stowplan", "data/cluster.json"], b""))
+    git = ["git", "-C", tmp_path]
+    subprocess.run([*git, "init", "-q"], check=True)
+    assert subprocess.check_output([*git, "ls-files", "--others", "--exclude-standard"], text=True).split() == patches
+
+
+def test_an_edited_gitignore_stays(tmp_path):
+    claim_directory(str(tmp_path))
+    (tmp_path / ".gitignore").write_text("")
+    claim_directory(str(tmp_path))
+    assert not (tmp_path / ".gitignore").read_text()
 
 
 def groups(count, each):

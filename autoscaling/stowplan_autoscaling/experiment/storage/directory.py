@@ -12,7 +12,7 @@ import msgspec
 from stowplan_autoscaling.experiment.comparison import COMPARISON_FILE, RUNS_FOLDER, SCHEMA
 from stowplan_autoscaling.inputs.errors import InputError
 from stowplan_autoscaling.inputs.formats.sources import RESULTS_MARKER
-from stowplan_autoscaling.results.locking import locked
+from stowplan_autoscaling.results.locking import locked, unwritable
 from stowplan_autoscaling.results.records import SUMMARY_FILE
 from stowplan_autoscaling.results.report import SCHEMA as RUN_SCHEMA
 
@@ -37,7 +37,7 @@ def claimed(root: str) -> Iterator[None]:
                     raise InputError(root, "", "", message)
                 (folder / MARKER_FILE).write_text(_MARKER, encoding="utf-8")
         except OSError as error:
-            raise InputError(root, "", "", f"cannot be written: {error.strerror}") from None
+            raise unwritable(folder, error) from None
         yield
 
 
