@@ -2,8 +2,10 @@
 
 from __future__ import annotations
 
+import sys
 from collections.abc import Collection, Mapping
 from pathlib import Path
+from textwrap import fill
 from typing import Final
 
 import click
@@ -41,15 +43,27 @@ def example_recording(ctx: click.Context, excluded: Collection[str]) -> str:
         if name in excluded:
             raise BadInput(f"{flag}: cannot be used with --example")
     if not ctx.params["quiet"]:
-        click.echo(_ABOUT_CLUSTER, err=True)
+        _introduce(_ABOUT_CLUSTER)
     return str(example_directory() / RECORDING)
 
 
 def example_change(*, quiet: bool) -> str:
     """Introduce the bundled change and return the path of its manifests."""
     if not quiet:
-        click.echo(_ABOUT_CHANGE, err=True)
+        _introduce(_ABOUT_CHANGE)
     return str(example_directory() / "change")
+
+
+def _introduce(text: str) -> None:
+    """Print a text on standard error, and wrap it anew if the terminal is too narrow. Indented rows stay apart."""
+    from .output.console import console_of
+
+    width = console_of(sys.stderr).width
+    if any(len(line) > width for line in text.splitlines()):
+        paragraph, *rows = text.split("\n  ")
+        wrapped = [fill(row, width, initial_indent="  ", subsequent_indent="    ") for row in rows]
+        text = "\n".join([fill(paragraph, width), *wrapped, ""])
+    click.echo(text, err=True)
 
 
 def write_example(directory: Path) -> None:

@@ -7,7 +7,8 @@ from io import StringIO
 
 import pytest
 
-from stowplan_operator.cli.output.console import LEAST, WIDTH, console_of
+from stowplan_operator.cli.example import example_change
+from stowplan_operator.cli.output.console import LEAST, WIDTH, StderrBuffer, console_of
 
 
 class Terminal(StringIO):
@@ -39,3 +40,19 @@ def test_a_terminal_has_its_own(monkeypatch: pytest.MonkeyPatch, columns: str, t
     monkeypatch.setenv("COLUMNS", columns)
     monkeypatch.setattr(os, "get_terminal_size", lambda _: os.terminal_size((there, 24)))
     assert console_of(Terminal()).width == expected
+
+
+def test_a_terminal_without_a_size_is_as_wide_as_a_pipe(monkeypatch):
+    monkeypatch.delenv("COLUMNS", raising=False)
+    monkeypatch.setattr(Terminal, "fileno", lambda _: -1)
+    assert console_of(Terminal()).width == WIDTH
+
+
+def test_early_text_has_the_width_of_standard_error(monkeypatch):
+    terminal = Terminal()
+    monkeypatch.delenv("COLUMNS", raising=False)
+    monkeypatch.setattr(os, "get_terminal_size", lambda _: os.terminal_size((60, 24)))
+    monkeypatch.setattr("sys.stderr", terminal)
+    assert console_of(StderrBuffer()).width == 60
+    example_change(quiet=False)
+    assert 50 < max(map(len, terminal.getvalue().splitlines())) <= 60

@@ -4,7 +4,9 @@ from __future__ import annotations
 
 import os
 import re
+import sys
 from collections.abc import Iterable
+from io import StringIO
 from typing import IO, Any, Final
 
 from rich.console import Console, ConsoleOptions, RenderableType
@@ -45,6 +47,10 @@ class PipeConsole(Console):
         raise BrokenPipeError
 
 
+class StderrBuffer(StringIO):
+    """Text that is laid out for the width of standard error, and printed there later."""
+
+
 def _visible(text: str) -> str:
     return _CONTROLS.sub(lambda found: one_line(found[0]), text)
 
@@ -59,6 +65,12 @@ def _width(file: IO[str]) -> int:
     asked = os.environ.get("COLUMNS", "")
     if asked.isdecimal() and int(asked):
         return max(int(asked), LEAST)
+    if isinstance(file, StderrBuffer):
+        file = sys.stderr
     if not file.isatty():
         return WIDTH
-    return max(os.get_terminal_size(file.fileno()).columns or WIDTH, LEAST)
+    try:
+        return max(os.get_terminal_size(file.fileno()).columns or WIDTH, LEAST)
+    except OSError:
+        # On Windows, NUL counts as a terminal and has no size.
+        return WIDTH
