@@ -48,6 +48,8 @@ class FixTrials:
         first = self._attempt(edits)
         if not first.why_not:
             return (*self._confirmed(first), *advice)
+        if (softer := self._with_soft_spread(edits)) and not softer.why_not:
+            return (*self._confirmed(softer), *advice)
         confirmed: list[Fix] = []
         helpful = [fix for fix in edits if first.result and _harmed(first.result).isdisjoint(fix.objects)]
         if helpful and helpful != edits:
@@ -58,6 +60,17 @@ class FixTrials:
                 edits = [fix for fix in edits if fix not in helpful]
         others = [replace(fix, why_not=first.why_not, has_failed=not self._is_untested(fix, first)) for fix in edits]
         return (*confirmed, *others, *advice)
+
+    def _with_soft_spread(self, edits: Sequence[Fix]) -> _Attempt | None:
+        """Try the edits with ScheduleAnyway, if they spread replicas over zones.
+
+        Karpenter still counts a lost zone, so under DoNotSchedule it launches no node for that zone's replicas.
+        """
+        if self.drill.kind != "zone":
+            return None
+        proposed = fixes_of(self.drill, self.runs.load(self.outcome.trial), "ScheduleAnyway")
+        softer = [fix for fix in proposed if fix.change]
+        return self._attempt(softer) if softer != edits else None
 
     def _is_untested(self, fix: Fix, attempt: _Attempt) -> bool:
         """Return whether a fix is for what blocked an upgrade, and something else stopped the run with the fix."""
@@ -116,7 +129,7 @@ class FixTrials:
         why_not = ""
         if self.drill.gaps:
             effect = "is better" if remaining else "passes"
-            why_not = f"{self.drill.title} {effect} with it, but has a gap"
+            why_not = f'the drill "{self.drill.title}" {effect} with it, but {self.drill.gaps[0].reason}'
         return [replace(fix, confirmed=not why_not, why_not=why_not, remaining=remaining) for fix in attempt.fixes]
 
 

@@ -24,9 +24,9 @@ if TYPE_CHECKING:
     from stowplan_autoscaling.loading.load import LoadedSimulation
 
 
-def fixes_of(drill: DrillResult, loaded: LoadedSimulation) -> list[Fix]:
+def fixes_of(drill: DrillResult, loaded: LoadedSimulation, when_unsatisfiable: str = "DoNotSchedule") -> list[Fix]:
     """Return the fixes for the findings of harm. One without a `change` is only advice."""
-    fixer = _Fixer(drill, loaded)
+    fixer = _Fixer(drill, loaded, when_unsatisfiable)
     harmful = (found for found in drill.findings if not has_trait(found, Trait.HARMLESS))
     return [fix for found in harmful for fix in fixer.fixes(found) if fix.text]
 
@@ -49,7 +49,8 @@ def with_equal_risks(drill: DrillResult, needs: Mapping[str, Need]) -> DrillResu
 
 
 class _Fixer:
-    def __init__(self, drill: DrillResult, loaded: LoadedSimulation) -> None:
+    def __init__(self, drill: DrillResult, loaded: LoadedSimulation, when_unsatisfiable: str) -> None:
+        self._when_unsatisfiable = when_unsatisfiable
         self._drill = drill
         self._loaded = loaded
         self._origins = Origins(loaded)
@@ -91,6 +92,7 @@ class _Fixer:
             origins=self._origins,
             drill=self._drill.judged_as,
             shortages=self._shortages,
+            when_unsatisfiable=self._when_unsatisfiable,
         )
         remedy = next(remedies(found, problem), None)
         if remedy is None:

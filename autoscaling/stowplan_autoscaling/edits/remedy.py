@@ -39,6 +39,8 @@ class Problem:
     """The kind of drill that found it, if any."""
     shortages: Mapping[str, Shortage] = field(default_factory=dict)
     """What that drill did to each workload."""
+    when_unsatisfiable: str = "DoNotSchedule"
+    """How strict a new topology spread constraint is."""
 
     @property
     def objects(self) -> list[Manifest]:

@@ -123,7 +123,7 @@ def selector_of(workload: Manifest, origins: Origins) -> Object:
     return at(workload.value, "spec", "selector") or at(origins.template_holder(workload).value, "spec", "selector")
 
 
-def spread(workload: Manifest, topology: str, origins: Origins) -> Setting:
+def spread(workload: Manifest, topology: str, origins: Origins, when_unsatisfiable: str = "DoNotSchedule") -> Setting:
     """Return the setting that spreads a workload's replicas evenly. Constraints on other topologies stay.
 
     Lost nodes are tainted, and must not count as places to spread to. Nor may the pods that a rollout replaces count.
@@ -132,7 +132,7 @@ def spread(workload: Manifest, topology: str, origins: Origins) -> Setting:
     rule: Object = {
         "maxSkew": 1,
         "topologyKey": topology,
-        "whenUnsatisfiable": "DoNotSchedule",
+        "whenUnsatisfiable": when_unsatisfiable,
         "nodeTaintsPolicy": "Honor",
         "labelSelector": selector_of(workload, origins),
     }

@@ -53,7 +53,7 @@ def _protect(problem: Problem) -> Remedy:
         elif not traits_of(workload.kind).rolls_out or (replicas_of(workload) < 2 and at_least(workload, 2, origins)):
             return Remedy()
         if not is_drained:
-            spreads.append(spread(workload, topology, origins))
+            spreads.append(spread(workload, topology, origins, problem.when_unsatisfiable))
         elif not any(is_selected_by(origins.template_holder(workload), budget) for budget in existing):
             budgets.append(_budget(workload, origins))
     if counts:
@@ -66,7 +66,7 @@ def _protect(problem: Problem) -> Remedy:
     else:
         text = f"add {_BUDGET}" if is_drained else f"spread the replicas over {topology}"
     if spreads:
-        text += " with maxSkew: 1, DoNotSchedule, nodeTaintsPolicy: Honor"
+        text += f" with maxSkew: 1, {problem.when_unsatisfiable}, nodeTaintsPolicy: Honor"
         if any(traits_of(workload.kind).revision_label for workload in problem.objects):
             text += " and the revision in matchLabelKeys"
     return Remedy(settings=[*counts, *spreads], added=budgets, text=text)
