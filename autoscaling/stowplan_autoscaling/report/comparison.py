@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+from datetime import date
 from pathlib import Path
 from typing import Final
 
@@ -47,7 +48,13 @@ _OF_NODES: Final = ("costs", "pending", "packing", "supply")
 """The sections that a small run has no figures for."""
 
 
-def page_of(comparison: ComparisonReport, folder: Path, advice: TuningReport | None, drills: DrillReport | None) -> str:
+def page_of(
+    comparison: ComparisonReport,
+    folder: Path,
+    advice: TuningReport | None,
+    drills: DrillReport | None,
+    made: date | None = None,
+) -> str:
     """The page as text."""
     # Everywhere on the page the baseline comes first, then the others by rank.
     places = {name: place for place, name in enumerate(palette.of_candidates(comparison))}
@@ -96,7 +103,7 @@ def page_of(comparison: ComparisonReport, folder: Path, advice: TuningReport | N
     if drills is not None:
         sections[1:1] = drill_sections(drills, documents)
     cluster = read_cluster_name(folder) or comparison.name
-    return page(f"{cluster}: {_question(comparison, advice)}", heading(comparison), sections, documents, charts)
+    return page(f"{cluster}: {_question(comparison, advice)}", heading(comparison), sections, documents, charts, made)
 
 
 def _metrics(comparison: ComparisonReport) -> Markup:

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+from datetime import date
 from pathlib import Path
 from typing import Final
 
@@ -36,12 +37,12 @@ _CURVES: Final = {
 }
 
 
-def write_drill_report(report: DrillReport, path: str, asked: Asked) -> None:
+def write_drill_report(report: DrillReport, path: str, asked: Asked, *, made: date | None = None) -> None:
     """Write the page. Raises OSError."""
     documents = Documents()
     sections = drill_sections(report, documents, asked._replace(arguments=None))
     cluster = read_cluster_name(Path(path).parent) or report.name
-    text = page(f"{cluster}: which faults would it survive?", "Simulated drills", sections, documents)
+    text = page(f"{cluster}: which faults would it survive?", "Simulated drills", sections, documents, made=made)
     replace_file(Path(path), text.encode())
 
 

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+from datetime import date
 from pathlib import Path
 
 from stowplan_autoscaling.ecosystem.real_names import RealNames
@@ -17,7 +18,9 @@ from .charts import Charts
 from .page import page
 
 
-def first_answer_page(comparison: ComparisonReport, folder: Path, advice: TuningReport | None) -> str:
+def first_answer_page(
+    comparison: ComparisonReport, folder: Path, advice: TuningReport | None, made: date | None = None
+) -> str:
     """Return the page with the advice, if there is any, and the cluster's findings and costs, if they are known."""
     sections, charts = [], Charts()
     if advice is not None:
@@ -30,4 +33,4 @@ def first_answer_page(comparison: ComparisonReport, folder: Path, advice: Tuning
         sections.append(("costs", "Who costs what", costs.build(named, charts)))
     question = "what does it cost, and why?" if advice is None else "what should its settings be?"
     cluster = read_cluster_name(folder) or comparison.name
-    return page(f"{cluster}: {question}", "From what the cluster recorded", sections, None, charts)
+    return page(f"{cluster}: {question}", "From what the cluster recorded", sections, None, charts, made)

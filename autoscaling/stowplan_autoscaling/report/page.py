@@ -2,8 +2,11 @@
 
 from __future__ import annotations
 
+from datetime import date
 from importlib.resources import files
 from typing import TYPE_CHECKING, Final
+
+from stowplan_scheduler import __version__
 
 from .markup import Markup, tag
 
@@ -23,8 +26,10 @@ def page(
     sections: list[tuple[str, str, Markup]],
     documents: Documents | None,
     charts: Charts | None = None,
+    made: date | None = None,
 ) -> str:
     """The HTML. sections: identity, title in the navigation, content. Without `charts`, it has no pictures."""
+    maker = f"Stowplan {__version__}" if made is None else f"Made on {made} by Stowplan {__version__}"
     links = [tag("a", name, href=f"#{identity}") for identity, name, _ in sections]
     schemes = (("auto", "Auto"), ("light", "Light"), ("dark", "Dark"))
     theme = tag(
@@ -48,7 +53,7 @@ def page(
         tag("a", "Skip to content", href="#content", class_="skip"),
         tag(
             "header",
-            tag("div", tag("h1", title), tag("p", subtitle, class_="lead")),
+            tag("div", tag("h1", title), tag("p", f"{subtitle}. {maker}.", class_="lead")),
             theme,
         ),
         tag("nav", links, aria_label="Sections"),

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+from datetime import date
 from pathlib import Path
 from typing import TYPE_CHECKING
 
@@ -17,27 +18,39 @@ if TYPE_CHECKING:
     from stowplan_autoscaling.tuning.result import TuningReport
 
 
-def write_report(comparison: ComparisonReport, folder: str, path: str, advice: TuningReport | None = None) -> None:
+def write_report(
+    comparison: ComparisonReport,
+    folder: str,
+    path: str,
+    advice: TuningReport | None = None,
+    *,
+    made: date | None = None,
+) -> None:
     """Writes the page about a comparison to `path`, the same bytes for the same comparison and runs.
 
     folder: of the comparison; the curves come from the runs in it. A run that is missing is left out.
-    advice: that of `stowplan tune`, which then comes first. Raises OSError.
+    advice: that of `stowplan tune`, which then comes first. made: the date that the page shows. Raises OSError.
     """
-    replace_file(Path(path), render(comparison, Path(folder), advice).encode())
+    replace_file(Path(path), render(comparison, Path(folder), advice, made=made).encode())
 
 
 def render(
-    comparison: ComparisonReport, folder: Path, advice: TuningReport | None = None, drills: DrillReport | None = None
+    comparison: ComparisonReport,
+    folder: Path,
+    advice: TuningReport | None = None,
+    drills: DrillReport | None = None,
+    *,
+    made: date | None = None,
 ) -> str:
     """The page as text."""
     if not comparison.scope.is_replayed or (advice is not None and not comparison.seeds):
         from .first_answer import first_answer_page
 
-        return first_answer_page(comparison, folder, advice)
+        return first_answer_page(comparison, folder, advice, made)
     if not comparison.seeds:
         sections = [("verdict", "Verdict", answer_section("verdict", answer_of(comparison)))]
-        return page("What would the change do?", "Decided without a simulation", sections, None)
+        return page("What would the change do?", "Decided without a simulation", sections, None, made=made)
     # Importing Bokeh takes longer than all of a review without runs.
     from .comparison import page_of
 
-    return page_of(comparison, folder, advice, drills)
+    return page_of(comparison, folder, advice, drills, made)

@@ -6,6 +6,7 @@ import math
 import shutil
 from collections.abc import Callable, Mapping, Sequence
 from dataclasses import replace
+from datetime import UTC, datetime
 from functools import partial
 from pathlib import Path
 from typing import Any, Final
@@ -210,4 +211,4 @@ def write_page(result: TuningReport, root: Path) -> None:
 
     if (path := root / COMPARISON_FILE).exists():
         comparison = read_comparison(path.read_bytes())
-        write_report(comparison, str(root), str(root / REPORT_PAGE), result)
+        write_report(comparison, str(root), str(root / REPORT_PAGE), result, made=datetime.now(UTC).date())

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Callable, Sequence
+from datetime import UTC, datetime
 from functools import partial
 from pathlib import Path
 from typing import Final
@@ -109,4 +110,4 @@ def write_page(report: DrillReport, results: str, asked: Asked | None = None) ->
     """Write the HTML report of the drills."""
     from stowplan_autoscaling.report.drills import write_drill_report
 
-    write_drill_report(report, str(Path(results, PAGE)), asked or Asked(results))
+    write_drill_report(report, str(Path(results, PAGE)), asked or Asked(results), made=datetime.now(UTC).date())
