@@ -28,11 +28,13 @@ from stowplan_autoscaling.loading.dumps.taken_at import taken_at
 from stowplan_autoscaling.loading.load import LoadedSimulation, load_simulation
 from stowplan_autoscaling.loading.manager_flags import manager_settings
 from stowplan_autoscaling.loading.pool_objects import is_pool_kind
+from stowplan_autoscaling.loading.pools.assumed import POOL_FILE, editable_pool
 from stowplan_autoscaling.loading.schedulers.running import snapshot_data
 from stowplan_autoscaling.loading.schema.kinds import is_event
 from stowplan_autoscaling.results.node_map import NODE_MAP_FILE
 from stowplan_autoscaling.results.quotes import MESSAGES_FILE
 from stowplan_autoscaling.results.survey import POOL_SIZES_FILE, STARTED_FILE, SURVEY_FILE, SYMPTOMS_FILE
+from stowplan_autoscaling.spec.errors import some_of
 from stowplan_autoscaling.spec.merging import merged
 from stowplan_autoscaling.spec.option_terms import WRITTEN_NAME
 from stowplan_autoscaling.spec.recording import Gap
@@ -69,7 +71,7 @@ from .quality.other_clusters import check_one_cluster
 from .quality.replayed import measure_replayed
 from .quality.trust import check_history, trimmed
 from .queues.workers import Workers
-from .snapshot import Object, Owners, dig, key_of
+from .snapshot import Object, Owners, dig, files_with, key_of
 from .survey.last_usage import with_last_usage
 from .survey.other_schedulers import with_other_schedulers
 from .survey.symptoms import dump_of
@@ -301,6 +303,8 @@ def snapshot_spec(
         **_controllers_spec(objects, out),
         **(price_specs(history, running, out) if history and settings.prices is None else {}),
     }
+    if pool := editable_pool(objects):
+        out.add(POOL_FILE, pool)
     if version := cluster_version(objects):
         spec["kubernetesVersion"] = str(version)
     if settings.prices is not None:
@@ -328,11 +332,12 @@ def _without_question(settings: Settings) -> Settings:
 def _of_present_load(objects: Sequence[Object], change: Change | None, loaded: LoadedSimulation) -> dict[str, Any]:
     spec: dict[str, Any] = dict(clock_spec(objects, change.objects if change else []))
     spec["kubelet"] = kubelet_spec({each.ref: each.value for each in loaded.of(*LONG_RUNNING)}, objects, {})
-    if change:
+    of_manifests = manifests_spec(loaded)
+    if change or of_manifests:
         spec["settle"] = duration(_settling_time(spec["kubelet"]))
     if loaded.pools:
         spec["provider"] = _node_startup(objects, None, loaded) | _spot(DEFAULT_SPOT_RATE)
-    return spec | manifests_spec(loaded)
+    return spec | of_manifests
 
 
 def _finished(spec: dict[str, Any], objects: Sequence[Object], history: History | None, out: Output) -> Fit:
@@ -376,7 +381,8 @@ def _check_nodes(objects: Sequence[Object], source: str) -> None:
         message = (
             "has no nodes, which `kubectl get all` and `kubectl get pods` leave out. Take a whole snapshot with "
             "`stowplan snapshot cluster.json`; or put this file into a folder, add the output of "
-            "`kubectl get nodes,namespaces,pdb,pvc,pv,storageclasses,quota,limits -A -o yaml`, and pass the folder"
+            "`kubectl get nodes,namespaces,pdb,pvc,pv,storageclasses,quota,limits -A -o yaml`, and pass the folder. "
+            "To price its workloads on other nodes, add a NodePool instead"
         )
         raise InputError(source, "", "", message)
 
@@ -420,7 +426,9 @@ def load_snapshot(spec: Mapping[str, Any], files: Mapping[str, bytes], settings:
         try:
             return load_simulation(source, third_party=settings.third_party)
         except InputError as error:
-            originals = {str(Path(folder, spec["cluster"]["snapshot"])): settings.source, source: settings.source}
+            culprits = files_with(error.object, settings.source)
+            named = some_of(culprits, 2) if culprits else settings.source
+            originals = {str(Path(folder, spec["cluster"]["snapshot"])): named, source: settings.source}
             for name, copy, original in (
                 ("spec.prices.file", _PRICES, settings.prices_source),
                 ("spec.instanceTypesFile", _CATALOG, settings.catalog_source),

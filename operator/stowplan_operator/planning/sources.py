@@ -20,6 +20,7 @@ from stowplan_autoscaling.fitting.snapshot import Object, dig
 from stowplan_autoscaling.fitting.snapshot_cost import snapshot_cost
 from stowplan_autoscaling.inputs.documents import with_few_skips
 from stowplan_autoscaling.inputs.errors import InputError
+from stowplan_autoscaling.loading.pools.assumed import with_assumed_pool
 from stowplan_autoscaling.spec.sizes import MOST_WORKLOADS
 from stowplan_operator.api.connection import Connection, ConnectionSettingsError, load_connection
 from stowplan_operator.prometheus import (
@@ -121,6 +122,8 @@ class Sources:
             report("reading the snapshot", 0, 0)
             file, skipped = self.snapshot or "", list[str]()
             objects = read_objects(file, skip=skipped.append if Path(file).is_dir() else None)
+            if self.endpoint is None:
+                objects = with_assumed_pool(objects)
             return Cluster(redact_dump(objects), SnapshotResult(notes=with_few_skips(skipped)))
         with TemporaryDirectory(prefix="stowplan-") as folder:
             path = Path(folder, "cluster.json")
