@@ -8,7 +8,7 @@ import sys
 from collections.abc import Iterator, Sequence
 from contextlib import ExitStack, contextmanager
 from dataclasses import dataclass, replace
-from io import StringIO
+from datetime import UTC, datetime
 from pathlib import Path
 from typing import IO, TYPE_CHECKING
 
@@ -27,6 +27,7 @@ from .options.types import check_parquet
 from .output.documents import print_document
 from .output.early_answer import heading, replay_line
 from .output.progress import FASTER_READING, FASTER_REPLAY, FASTER_SIMULATION, Display, Report, progress, say
+from .output.report_page import optional_report
 from .printed_commands import PrintedCommands
 from .stopping import Stop, stop_on_signals
 
@@ -187,7 +188,9 @@ class _Terminal(Listener):
             self._display.note(one_line(line))
 
     def early_answer(self, report: ComparisonReport) -> None:
-        self._early, text = report, StringIO()
+        from .output.console import StderrBuffer
+
+        self._early, text = report, StderrBuffer()
         _print_screen(report, self.showing, self._root, text, {})
         self.note(heading(report))
         if self._display is not None:
@@ -373,11 +376,11 @@ def _write_parquet(report: ComparisonReport, root: str) -> None:
 def _write_report(report: ComparisonReport, showing: Showing, root: str, path: str) -> None:
     from stowplan_autoscaling.report import write_report
 
+    # The page of `compare` has no date, so that the same Simulation gives the same bytes.
+    made = datetime.now(UTC).date() if showing.reads_history else None
     try:
-        write_report(report, root, path)
-    except OSError as error:
-        option = "--report: " if showing.report else ""
-        raise Failure(f"{option}{path}: cannot be written: {error.strerror}") from None
+        with optional_report(Path(path)):
+            write_report(report, root, path, made=made)
     except ValueError:
         damage = _damage(report, root)
         if not damage:

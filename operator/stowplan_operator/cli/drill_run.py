@@ -39,6 +39,7 @@ from .options.gate import gate_exit_code
 from .output.answer import print_answer
 from .output.documents import print_document
 from .output.progress import progress, say
+from .output.report_page import optional_report
 from .plan_run import inputs_of, planning_errors, prepare
 from .printed_commands import PrintedCommands
 from .stopping import stop_on_signals
@@ -96,7 +97,7 @@ def run_drill(options: Mapping[str, Any], commands: PrintedCommands, of_cluster:
         )
         _print(report, options, asked, commands)
         if not options["no_report"] and not report.is_interrupted:
-            with planning_errors(results):
+            with optional_report(Path(results, PAGE)):
                 write_page(report, results, asked)
     return stop.exit_code if report.is_interrupted else gate_exit_code(failures)
 

@@ -10,7 +10,6 @@ from collections.abc import Callable, Iterator, Mapping
 from contextlib import ExitStack, contextmanager
 from dataclasses import fields
 from functools import partial
-from io import StringIO
 from pathlib import Path
 from typing import Any, Final
 
@@ -38,8 +37,10 @@ from .comparison_run import executor_of
 from .configurations import third_party_plugins
 from .merge_into import checked_targets, log_merge, merge_advice, warn_of_results
 from .output.answer import print_answer
+from .output.console import StderrBuffer
 from .output.documents import print_document
 from .output.progress import FASTER_READING, FASTER_REPLAY, Display, Report, progress, say
+from .output.report_page import optional_report
 from .plan_run import planning_errors
 from .printed_commands import PrintedCommands
 from .stopping import Stop, stop_on_signals
@@ -97,7 +98,7 @@ def run_tune(options: Mapping[str, Any], commands: PrintedCommands, *, has_histo
             # The advice is worth reading even if it cannot be merged.
             _print(result, merge, options, commands)
             if not options["no_report"]:
-                with _errors(root):
+                with _errors(root), optional_report(root / REPORT_PAGE):
                     write_page(result, root)
     return terminal.stop.exit_code if terminal.is_stopped() else 0
 
@@ -131,7 +132,7 @@ class _Terminal(Listener):
             yield self.display
 
     def early_advice(self, report: TuningReport) -> None:
-        text = StringIO()
+        text = StderrBuffer()
         print_answer(provisional_answer(report), text, {})
         self.display.note("so far: this advice is from the recorded usage, and is not checked yet")
         self.display.show(text.getvalue().rstrip())
