@@ -45,6 +45,13 @@ def test_the_demo_writes_its_report(installed, tmp_path):
     assert "<title>bookshop" in (tmp_path / "stowplan-demo/report.html").read_text(encoding="utf-8")
 
 
+@pytest.mark.slow
+@pytest.mark.smoke
+def test_the_wheel_installs_the_notice(installed, repository, tmp_path):
+    command = 'cat "$(dirname "$(command -v stowplan)")"/../lib/*/site-packages/stowplan-*.dist-info/licenses/NOTICE'
+    assert installed(command, tmp_path) == (repository / "NOTICE").read_text(encoding="utf-8")
+
+
 @pytest.mark.exhaustive
 def test_the_whole_demo_recommends_packing(installed, tmp_path):
     assert installed("stowplan demo", tmp_path).startswith("Use packing")

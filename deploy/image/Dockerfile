@@ -16,7 +16,7 @@ RUN python -m venv /build \
  && /build/bin/pip install --no-deps --require-hashes -r deploy/image/build-requirements.txt \
  && python -m venv /opt/stowplan \
  && /opt/stowplan/bin/pip install --no-deps --require-hashes -r deploy/image/requirements.txt
-COPY pyproject.toml README.md LICENSE ./
+COPY pyproject.toml README.md LICENSE NOTICE ./
 COPY scheduler ./scheduler
 COPY autoscaling ./autoscaling
 COPY operator ./operator
