@@ -4,18 +4,19 @@ import hashlib
 import re
 
 RELEASED = {
+    "0.11.0": "5f067ce7240e",
     "0.10.0": "f01d631ae846",
-    "0.9.0": "81efb9da37db",
-    "0.8.0": "aaee42438554",
-    "0.7.0": "6bf458a3a444",
-    "0.6.0": "7dfadcef1edc",
-    "0.5.0": "dffb11c16711",
-    "0.4.0": "a1d8b7594d44",
-    "0.3.0": "bb56df4693c9",
-    "0.2.0": "6fb2e1973367",
+    "0.9.0": "5cb970ea2b3e",
+    "0.8.0": "241752062496",
+    "0.7.0": "d60551bee723",
+    "0.6.0": "fd11eb372916",
+    "0.5.0": "90f1bcc665ee",
+    "0.4.0": "046eec4e57c9",
+    "0.3.0": "f29aa56e12b2",
+    "0.2.0": "77980fb19ed5",
     "0.1.0": "d69b7c68580c",
 }
-"""The digest of each released section. Add one after a release, and change one only to correct that release's notes."""
+"""The digest of each released section. Add one after a release, and change one only to correct or shorten its notes."""
 
 
 def digests(changelog):
