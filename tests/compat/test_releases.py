@@ -346,6 +346,35 @@ def test_stored_rehearsed_releases_open_whole():
     assert json.loads(text)["candidates"][1]["afterReleases"].items() <= opened.items()
 
 
+def assert_keeps(opened, stored):
+    """Assert that every stored value is still there. A later version may add keys."""
+    if isinstance(stored, dict):
+        for key, value in stored.items():
+            assert_keeps(opened[key], value)
+    elif isinstance(stored, list):
+        for opened_item, stored_item in zip(opened, stored, strict=True):
+            assert_keeps(opened_item, stored_item)
+    else:
+        assert opened == stored
+
+
+@pytest.mark.parametrize("field", ["outcome", "control"])
+def test_a_stored_outcome_and_its_control_open_whole(field):
+    with tarfile.open(HERE / "0.11.0.tar.gz") as archive:
+        text = archive.extractfile("control-0.11/comparison.json").read()
+    opened = json.loads(msgspec.json.encode(read_comparison(text).candidates[1]))
+    assert opened[field]
+    assert_keeps(opened[field], json.loads(text)["candidates"][1][field])
+
+
+def test_a_stored_undo_keeps_its_predicted_saving(tmp_path):
+    with tarfile.open(HERE / "0.11.0.tar.gz") as archive:
+        archive.extractall(tmp_path, filter="data")
+    question = ("--snapshot", tmp_path / "after.json", "--patch", tmp_path / "control-0.11/undo/proposed")
+    options = ("--no-prometheus", "--results", tmp_path / "again", "--seeds", "1", "-j1", "--no-report")
+    assert "predicted: 140 USD" in stowplan("plan", *question, *options)
+
+
 def test_a_stored_drill_opens(tmp_path):
     with tarfile.open(HERE / "0.2.0.tar.gz") as archive:
         archive.extractall(tmp_path, filter="data")
