@@ -223,7 +223,7 @@ example-recording: venv ## regenerate the recording of --example (needs Go, prom
 .PHONY: docs
 docs: venv ## build the manual as a site in build/site, and check its links
 	@rm -rf build/manual && mkdir -p build/manual
-	@tar -c --exclude=__pycache__ -f - *.md LICENSE docs examples $$(find tests $(SHIPPED) -name README.md) | tar -x -f - -C build/manual
+	@tar -c --exclude=__pycache__ -f - *.md LICENSE NOTICE docs examples $$(find tests $(SHIPPED) -name README.md) | tar -x -f - -C build/manual
 	@$(BIN)/zensical build --clean --strict
 
 # ---- the real kube-scheduler, controllers and control plane ----------------------------------------------------------------------

@@ -82,7 +82,7 @@ def test_what_is_copied_exists_and_is_let_through_and_the_rest_is_not(
         return sent
 
     copied = [part for rest in all_of(instructions, "COPY") if "--from" not in rest for part in rest.split()[:-1]]
-    assert {"pyproject.toml", "scheduler", "autoscaling", "operator", "README.md", "LICENSE"} <= set(copied)
+    assert {"pyproject.toml", "scheduler", "autoscaling", "operator", "README.md", "LICENSE", "NOTICE"} <= set(copied)
     for path in copied:
         assert (repository / path).exists()
         assert is_sent(path), path
