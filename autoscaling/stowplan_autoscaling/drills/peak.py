@@ -26,6 +26,7 @@ from stowplan_autoscaling.streams import Streams
 from stowplan_scheduler.timestamps import format_time
 
 if TYPE_CHECKING:
+    from stowplan_autoscaling.demand.series import Floats
     from stowplan_autoscaling.loading.load import LoadedSimulation
 
 LONGEST: Final = "192h"
@@ -48,6 +49,11 @@ _OF_COMPARISONS: Final = ("candidates", "baseline", "seeds", "goals", "run", "tt
 
 def busiest_second(loaded: LoadedSimulation) -> int:
     """Return the first whole minute of the run with the highest CPU demand, in seconds."""
+    return 60 * int(np.argmax(cores_by_minute(loaded)))
+
+
+def cores_by_minute(loaded: LoadedSimulation) -> Floats:
+    """Return the CPU demand at each whole minute of the run."""
     times = np.arange(0, max(loaded.spec.duration // SECOND, 1), 60)
     cores = np.zeros(len(times))
     for entry in loaded.spec.demand:
@@ -58,7 +64,7 @@ def busiest_second(loaded: LoadedSimulation) -> int:
                 cores += _cores_per_unit(entry) * curve.values(times)
     for runs in runs_by_group(loaded).values():
         cores += under_way(runs, [run.cpu for run in runs], times.astype(float))
-    return int(times[np.argmax(cores.round(6))])
+    return cores.round(6)
 
 
 def _is_recorded_queue(entry: Demand) -> bool:

@@ -117,6 +117,7 @@ def measure(
         *workload_metrics(Path(folder), report, loaded, shortages, placeholders).items(),
     )
     values = {name: rounded(value) for name, value in found if value is not None}
+    prices_transition = prices_transition and loaded.prices_transition
     transition = transition_of(folder, report, loaded, stop or (lambda: False)) if prices_transition else None
     if transition is not None:
         values["costPerMonth"] = rounded(transition.hourly_after * _MONTH / _HOUR)

@@ -24,6 +24,7 @@ from .asked_objects import asked_objects
 from .executors.cell import Cell
 from .judging.outcomes import outcome_goals
 from .measures.workload_metrics import member_names
+from .peak_findings import PeakFindings
 
 if TYPE_CHECKING:
     from stowplan_autoscaling.loading.manifests import Manifest
@@ -75,6 +76,8 @@ class Plan:
     release_rehearsals: ReleaseRehearsals = "limited"
     small_run: SmallRun | None = None
     """Set if `loaded` has only the workloads that the change can reach."""
+    peak: PeakFindings = field(default_factory=PeakFindings, compare=False, repr=False)
+    """What the usual peak has shown. The judge adds it to what these runs show."""
 
     @property
     def whole(self) -> Plan:

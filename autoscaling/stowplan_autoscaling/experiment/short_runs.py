@@ -26,6 +26,7 @@ from .aggregation.assembling import report_of
 from .executors.cell import Cell
 from .judging.outcomes import outcome_goals
 from .measuring import Measures, measure
+from .peak_findings import PeakFindings
 
 if TYPE_CHECKING:
     from stowplan_autoscaling.loading.load import LoadedSimulation
@@ -66,7 +67,8 @@ class ShortRuns:
 
     `write_today` writes the Simulation of the end of the plan's history, with the same candidates, and returns its
     path. Without a history it returns "", and the plan's own Simulation serves. It is called before the first run.
-    Without `needs_load`, that Simulation has the snapshot's load.
+    Without `needs_load`, that Simulation has the snapshot's load. If the plan's candidates are not as its file has
+    them, `prepare` does the same to one with edits.
     The methods raise InputError and UnfinishedError.
     """
 
@@ -78,7 +80,9 @@ class ShortRuns:
         stop: Callable[[], bool],
         *,
         needs_load: bool = True,
+        prepare: Callable[[LoadedSimulation], LoadedSimulation] = lambda loaded: loaded,
     ) -> None:
+        self._prepare = prepare
         self._plan, self._write_today, self._folder = plan, write_today, folder
         self.stop, self._needs_load = stop, needs_load
         self._unedited: dict[str, ShortRun] = {}
@@ -120,7 +124,7 @@ class ShortRuns:
         if group_edits := group_edits_of(offer_for(of_groups).edits):
             entry["spec"] = merged(entry.get("spec", {}), {"groupEdits": group_edits})
         document = self._document | {"spec": spec | {"candidates": [*spec["candidates"], entry]}}
-        return self._run(self._load(document, EDITED))
+        return self._run(self._prepare(self._load(document, EDITED)))
 
     def compared(self, before: ShortRun, after: ShortRun) -> ComparisonReport:
         """Return the comparison of two complete runs, with the static checks and the next rollout."""
@@ -139,6 +143,7 @@ class ShortRuns:
             asked=None,
             rebuilds_for_workloads=False,
             rehearsed={},
+            peak=PeakFindings(),
         )
         return report_of(plan, {cell: runs[cell.candidate].measures for cell in cells})
 

@@ -15,6 +15,7 @@ import numpy as np
 
 from stowplan_autoscaling.cosim.diagnosis.snapshot_map import snapshot_map
 from stowplan_autoscaling.cosim.diagnosis.survey import started_cluster
+from stowplan_autoscaling.experiment.peak.levels import LEVELS_FILE
 from stowplan_autoscaling.experiment.today.detectors import dump_findings
 from stowplan_autoscaling.experiment.today.pool_sizes import pool_sizes
 from stowplan_autoscaling.experiment.today.started import read_cluster
@@ -56,6 +57,7 @@ from .jobs.cron_jobs import cron_job_births, is_simulated, job_tasks
 from .jobs.one_off_pods import OneOffPods, frozen_pods
 from .jobs.pod_runs import pod_runs
 from .kept import Fit, KeptFit
+from .levels import Weeks, levels_file
 from .migration.candidate import CLUSTER_FILE, migrated
 from .nodes.boot import boot_spec
 from .nodes.counts import RecordedNode, nodes_at_start, recorded_cost, recorded_nodes
@@ -212,6 +214,8 @@ class Settings:
     """Warnings that differ between two questions about one history, and must not make `current` run again."""
     third_party: Mapping[str, PluginFactory] = field(default_factory=dict)
     gaps: Sequence[Gap] = ()
+    weeks: Weeks | None = None
+    """If set, the directory also has the levels from which the usual peak is found."""
 
 
 def fit(
@@ -270,6 +274,8 @@ def fit(
 
         with simulation_terms(knows_fields=settings.name != WRITTEN_NAME):
             fitted = kept.get(inputs, fit_history) if kept else fit_history()
+        if settings.weeks is not None:
+            survey[LEVELS_FILE] = levels_file(objects, history, settings.weeks, snapshot)
     return survey | _with_question(fitted, change, settings, snapshot)
 
 
@@ -325,7 +331,7 @@ def _without_question(settings: Settings) -> Settings:
     """Return the settings without those that may differ between two questions about one fit."""
     return replace(
         settings, seeds=1, notes=(), surveys_nodes=False, source="", prices_source=None, catalog_source=None,
-        third_party={}, asked_pods=(),
+        third_party={}, asked_pods=(), weeks=None,
     )  # fmt: skip
 
 

@@ -139,6 +139,8 @@ class LoadedSimulation:
     """Whether `with_seed` may replace a load: no series is random, and no outside code has to be checked for edits."""
     is_diagnosed: bool = True
     """Whether a run looks for the causes of its findings. That takes time, and changes no decision."""
+    prices_transition: bool = True
+    """Whether the measures of a run tell its lasting cost from what is paid once. That can take further runs."""
     candidate: str = ""
     third_party: Mapping[str, PluginFactory] = field(default_factory=dict)
     extenders: Mapping[str, ExtenderFunction] = field(default_factory=dict)

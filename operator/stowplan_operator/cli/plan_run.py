@@ -20,7 +20,7 @@ from .output.progress import FASTER_READING, progress
 
 def inputs_of(options: Mapping[str, Any]) -> Inputs:
     """Picks the values of `input_options` from a command's options."""
-    return Inputs(**{each.name: options[each.name] for each in fields(Inputs)})
+    return Inputs(**{each.name: options[each.name] for each in fields(Inputs) if each.name in options})
 
 
 @contextmanager

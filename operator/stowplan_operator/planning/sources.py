@@ -11,8 +11,10 @@ from tempfile import TemporaryDirectory
 from typing import Final
 
 from stowplan_autoscaling.ecosystem.workloads import kinds_that
+from stowplan_autoscaling.experiment.peak.levels import DAY, TWO_WEEKS
 from stowplan_autoscaling.fitting import Change, History, Settings, fit, read_objects
 from stowplan_autoscaling.fitting.kept import KeptFit
+from stowplan_autoscaling.fitting.levels import Weeks
 from stowplan_autoscaling.fitting.lookback.reducing import LongHistory, days_of
 from stowplan_autoscaling.fitting.nodes.prices import PRICE_SIGNALS
 from stowplan_autoscaling.fitting.simulation import LastSnapshot
@@ -27,6 +29,7 @@ from stowplan_operator.prometheus import (
     Client,
     Credentials,
     Endpoint,
+    PrometheusError,
     SettingsError,
     direct_endpoint,
     find_prometheus,
@@ -35,6 +38,7 @@ from stowplan_operator.prometheus import (
     read_history,
 )
 from stowplan_operator.prometheus.client import TIMEOUT
+from stowplan_operator.prometheus.levels import read_weeks
 from stowplan_operator.prometheus.lookback import HOUR, cluster_cores, read_long_history
 from stowplan_operator.recording import Days, Recording, is_recording
 from stowplan_operator.snapshot import write_snapshot
@@ -47,6 +51,7 @@ from .proposal.scheduler_documents import SchedulerDocument
 from .question import DEFAULT_LOOKBACK
 
 NOT_FOUND: Final = "no Prometheus was found. Name it with --prometheus-url or --prometheus-service"
+_NO_RECORDED_LEVELS: Final = "the recording lacks them. `stowplan snapshot --history 24h` records two weeks of load"
 SHORTEST_HISTORY: Final = 300
 LONGEST_HISTORY: Final = 31 * 86_400
 DEFAULT_HISTORY: Final = 86_400
@@ -94,6 +99,7 @@ class Sources:
     recording: Recording | None = None
     scheduler: SchedulerDocument | None = None
     """The contents of --scheduler-config."""
+    no_peak: bool = False
     _snapshots: LastSnapshot = field(default_factory=LastSnapshot, init=False, compare=False, repr=False)
 
     @property
@@ -161,6 +167,22 @@ class Sources:
             return read_history(
                 client, self.start, self.end, self.labels, report, self.request_metric, objects, namespaces
             )
+
+    def read_weeks(self, window: History, report: Report = silent, *, with_load: bool = True) -> Weeks | None:
+        """Read the levels that go with a window, or return None if the window is to stand alone.
+
+        A query that fails only leaves them out. Without `with_load`, Prometheus is asked only about the nodes.
+        """
+        if self.no_peak or not DAY <= self.end - self.start < TWO_WEEKS:
+            return None
+        if self.recording is not None:
+            series = self.recording.levels(self.end)
+            return Weeks(series, "" if series else _NO_RECORDED_LEVELS)
+        try:
+            with self._required_client() as client:
+                return Weeks(read_weeks(client, window, self.labels, report, with_load=with_load))
+        except PrometheusError as error:
+            return Weeks(None, f"the last two weeks could not be read ({error.problem})")
 
     def fit(
         self, objects: Sequence[Object], history: History | None, change: Change | None, settings: Settings,
@@ -281,6 +303,7 @@ class Inputs(PrometheusSource):
     prices: str | None = None
     catalog: str | None = None
     scheduler_config: str | None = None
+    no_peak: bool = False
 
     def connection(self) -> Connection | None:
         """Loads the kubeconfig, unless a snapshot file makes it unnecessary. Raises ConnectionSettingsError."""
@@ -301,7 +324,7 @@ class Inputs(PrometheusSource):
         if self.scheduler_config is not None:
             scheduler = read_scheduler_config(self.scheduler_config, load_third_party())
         if self.snapshot is not None and is_recording(self.snapshot):
-            return replace(self._recorded(Recording(self.snapshot)), scheduler=scheduler)
+            return replace(self._recorded(Recording(self.snapshot)), scheduler=scheduler, no_peak=self.no_peak)
         credentials, connection, end = self.credentials(), self.connection(), self.end or latest_end()
         absence = "--snapshot without --prometheus-url" if connection is None else NOT_FOUND
         return Sources(
@@ -314,6 +337,7 @@ class Inputs(PrometheusSource):
             labels=self.labels,
             request_metric=self.request_metric,
             scheduler=scheduler,
+            no_peak=self.no_peak,
             timeout=self.prometheus_timeout / 1e9,
         )
 

@@ -80,7 +80,7 @@ class _Reader:
 
     def __init__(self, client: Client, queries: Queries, end: int) -> None:
         self._client, self._end = client, end
-        self._is_exported = bool(client.at(queries.has_exported_labels(6 * HOUR), [end]))
+        self.is_exported = bool(client.at(queries.has_exported_labels(6 * HOUR), [end]))
         self._span = math.inf
         self._retry_spans: list[float] = list(_RETRY_SPANS)
 
@@ -112,7 +112,7 @@ class _Reader:
         return [in_usual_case(each) for each in found]
 
     def _spelled(self, query: str) -> str:
-        return with_exported_labels(query) if self._is_exported else query
+        return with_exported_labels(query) if self.is_exported else query
 
 
 def _queries(client: Client, labels: Mapping[str, str], start: int, end: int) -> _LookbackQueries:

@@ -37,6 +37,7 @@ def anonymized(contents: Contents) -> Contents:
         listing=replace(contents.listing, notes=[]),
         histories=[_history(each, names, label_keys) for each in contents.histories],
         usage=usage,
+        levels=None if contents.levels is None else _history(contents.levels, names, label_keys),
         server_digest="",
     )
 

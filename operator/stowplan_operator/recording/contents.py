@@ -39,6 +39,10 @@ class Contents:
     histories: Sequence[History]
     usage: Usage | None
     """None in the recording that `plan` keeps, because only `tune` reads this."""
+    levels: History | None = None
+    """The series of the two weeks that end with the latest window."""
+    levels_absence: str = ""
+    """Why they could not be read, as a clause. It is not stored, since it may name a server."""
     is_generated: bool = False
     """A generated recording describes no real cluster, so it does not age."""
     server_digest: str = ""

@@ -69,6 +69,7 @@ class Index(Header, kw_only=True):
     windows: Annotated[list[Window], Meta(min_length=1)]
     usage: StoredUsage | None
     generated: bool = False
+    levels: Window | None = None
     server: str = ""
     """The SHA-256 digest of the API server's address."""
 

@@ -68,6 +68,7 @@ class Recording:
         self.start, self.end = self._index.windows[0].start, self._index.windows[0].end
         self.lookback = self._index.usage.lookback if self._index.usage else self.end - self.start
         self.taken = self._index.taken
+        self.has_levels = self._index.levels is not None
         self.has_usage = self._index.usage is not None
         self.server_digest = self._index.server
 
@@ -113,6 +114,11 @@ class Recording:
         window, wanted = self._index.windows[0], {signal.name.lower() for signal in signals}
         members = {name: member for name, member in window.members.items() if name in wanted}
         return self._history(msgspec.structs.replace(window, members=members))
+
+    def levels(self, end: int) -> History | None:
+        """Return the series of the two weeks before a Unix time, or None if they were not recorded."""
+        levels = self._index.levels
+        return self._history(levels) if levels is not None and levels.end == end else None
 
     def days(self, lookback: int, end: int, *, picks: bool) -> Days:
         """Return the days that were chosen from the lookback, or only the latest window without `picks`."""

@@ -33,6 +33,7 @@ def write_recording(contents: Contents, out: IO[bytes]) -> None:
             notes=contents.listing.notes,
             windows=[_add_window(archive, f"history-{number}", each) for number, each in enumerate(contents.histories)],
             usage=None if contents.usage is None else _add_usage(archive, contents.usage),
+            levels=None if contents.levels is None else _add_window(archive, "levels", contents.levels),
         )
         _add(archive, INDEX, [msgspec.json.format(msgspec.json.encode(index))])
 

@@ -50,8 +50,9 @@ class Decision:
 
     @property
     def failed_checks(self) -> list[Ruling]:
-        """Return the harm that static checks or drills found."""
-        return [each for each in self.rulings if not each.metric and each.kind != "price"]
+        """Return the harm that static checks, drills or the usual peak found."""
+        elsewhere = (ruling for ruling in self.rulings if not ruling.metric or ruling.check == "peak")
+        return [ruling for ruling in elsewhere if ruling.kind != "price"]
 
     @property
     def later_cost(self) -> Ruling | None:
@@ -120,7 +121,7 @@ def judge(
         # Harm ends the question, unless the user's goals decide it.
         decision.needs_more_seeds = is_open and bool(goals) and not decision.failed_checks
     else:
-        decision.needs_more_seeds = is_open or any(ruling.blocks for ruling in rulings)
+        decision.needs_more_seeds = is_open or any(ruling.blocks and ruling.check != "peak" for ruling in rulings)
     return decision
 
 

@@ -1,0 +1,150 @@
+"""Store two weeks of each workload's load beside a Simulation, and find the peaks in them."""
+
+from __future__ import annotations
+
+import zlib
+from collections.abc import Iterable
+from pathlib import Path
+from typing import TYPE_CHECKING, Final, NamedTuple
+
+import msgspec
+import numpy as np
+
+from stowplan_autoscaling.inputs.errors import InputError
+from stowplan_autoscaling.kernel import SECOND
+
+if TYPE_CHECKING:
+    from stowplan_autoscaling.demand.series import Floats
+    from stowplan_autoscaling.loading.load import LoadedSimulation
+
+LEVELS_FILE: Final = "data/levels.msgpack"
+STEP: Final = 300
+HOUR: Final = 3600
+DAY: Final = 24 * HOUR
+WEEK: Final = 7 * DAY
+TWO_WEEKS: Final = 2 * WEEK
+CLEARLY_MORE: Final = 1.1
+"""A peak is replayed if it is above this multiple of the window's."""
+_SAME_EVENT: Final = 6 * HOUR
+"""A load test that runs across the boundary of two days must not count for both."""
+
+
+class Peaks(NamedTuple):
+    """The highest value of a level in the window, its usual peak, and its highest value at all."""
+
+    window: float
+    usual: float
+    highest: float
+    usual_at: int
+    """The Unix time at which the level first reached its usual peak on that day."""
+    highest_at: int
+
+    @property
+    def is_above_window(self) -> bool:
+        """Whether the window clearly lacks the usual peak."""
+        return self.usual > CLEARLY_MORE * self.window
+
+    @property
+    def recurring(self) -> float:
+        """The most that a run may be given: more came only once, or has ended."""
+        return max(self.usual, self.window)
+
+
+class WorkloadLevels(msgspec.Struct, kw_only=True):
+    """One workload's levels, each as `packed` returns it, or empty if it was not read."""
+
+    cpu: bytes = b""
+    """The cores of all its pods."""
+    memory: dict[str, bytes] = {}
+    """The working set of the busiest pod, by container."""
+    replicas: bytes = b""
+    released_at: int = 0
+    """The Unix time at which its newest ReplicaSet began to run, if it had several."""
+
+
+class Levels(msgspec.Struct, kw_only=True):
+    """The levels of the two weeks that end with the window. Times are Unix seconds."""
+
+    window_start: int
+    window_end: int
+    workloads: dict[str, WorkloadLevels] = {}
+    week_hourly: float | None = None
+    """What the nodes of the last seven days cost per hour, if that clearly differs from the window."""
+    absence: str = ""
+    """Why there are no levels, as a clause."""
+
+    @property
+    def times(self) -> Floats:
+        """The time at which each step begins."""
+        end = self.window_end // STEP * STEP
+        return np.arange(end - TWO_WEEKS, end, STEP, dtype=np.float64)
+
+    def of(self, workload: str) -> WorkloadLevels:
+        """Return a workload's levels, which are empty if it is not known."""
+        return self.workloads.get(workload) or WorkloadLevels()
+
+    def peaks(self, level: Floats, *, reached: float = 1.0) -> Peaks:
+        """Return the peaks of a level. It has got to its usual peak once it has the share `reached` of it."""
+        times, values = self.times, np.nan_to_num(level)
+        days = (times - times[0]) // DAY
+        top = _last_highest(values)
+        is_other_day = (days != days[top]) & (np.abs(times - times[top]) > _SAME_EVENT)
+        second = _last_highest(np.where(is_other_day, values, -1.0))
+        recent = _last_highest(np.where(times >= times[0] + WEEK, values, -1.0))
+        usual = recent if values[recent] <= values[second] else second
+        is_there = (days == days[usual]) & (values >= reached * values[usual]) & (values <= values[usual])
+        return Peaks(
+            window=float(values[times >= self.window_start].max()),
+            usual=float(values[usual]),
+            highest=float(values[top]),
+            usual_at=int(times[is_there][0]),
+            highest_at=int(times[top]),
+        )
+
+    def recurring(self, level: bytes) -> Floats:
+        """Return a level without what came only once, or has ended."""
+        values = unpacked(level)
+        return np.minimum(values, self.peaks(values).recurring)
+
+    def total_cpu(self, workloads: Iterable[str]) -> Floats:
+        """Return the recurring cores of some workloads together. Each has the window's highest before it existed."""
+        total = np.zeros(len(self.times))
+        for name in workloads:
+            total += self.filled(self.recurring(self.of(name).cpu))
+        return total
+
+    def filled(self, level: Floats) -> Floats:
+        """Return a level with its gaps bridged, and with the window's highest value before its first sample."""
+        times, is_known = self.times, ~np.isnan(level)
+        if not is_known.any():
+            return np.zeros(len(times))
+        return np.interp(times, times[is_known], level[is_known], left=self.peaks(level).window)
+
+
+def packed(level: Floats) -> bytes:
+    """Return a value for each step, or NaN, in little space. A large cluster has tens of millions of them."""
+    return zlib.compress(level.astype("<f4").tobytes(), 1)
+
+
+def unpacked(level: bytes) -> Floats:
+    """Return the values of a packed level, or only NaN for one that was not read."""
+    if not level:
+        return np.full(TWO_WEEKS // STEP, np.nan)
+    return np.frombuffer(zlib.decompress(level), "<f4").astype(np.float64)
+
+
+def read_levels(loaded: LoadedSimulation) -> Levels | None:
+    """Return the levels beside a Simulation, or None unless they were written for its window. Raises InputError."""
+    path = Path(loaded.source).parent / LEVELS_FILE
+    if loaded.recording is None or not path.is_file():
+        return None
+    try:
+        levels = msgspec.msgpack.decode(path.read_bytes(), type=Levels)
+    except (OSError, msgspec.DecodeError) as error:
+        raise InputError(str(path), "", "", f"cannot be read ({error}): plan again, or remove it") from None
+    start, end = loaded.spec.start // SECOND, (loaded.spec.start + loaded.spec.duration) // SECOND
+    return levels if (start, end) == (levels.window_start, levels.window_end) else None
+
+
+def _last_highest(values: Floats) -> int:
+    return len(values) - 1 - int(np.argmax(values[::-1]))

@@ -1,0 +1,99 @@
+"""Hold a change's new limits against the peaks that no run replays: those of queues and Jobs, and single ones."""
+
+from __future__ import annotations
+
+from collections.abc import Iterator
+from math import ceil
+from typing import TYPE_CHECKING, Final, NamedTuple
+
+import numpy as np
+
+from stowplan_autoscaling.experiment.comparison import Ruling
+from stowplan_autoscaling.kernel import SECOND
+from stowplan_autoscaling.results.notes import Note, note
+from stowplan_autoscaling.results.usual_peak import day_and_time
+from stowplan_autoscaling.spec.gaps import new_gap
+from stowplan_autoscaling.text.terms import Term
+from stowplan_scheduler.timestamps import format_time
+
+from .choosing import lower_maximum, lower_memory_limits
+from .levels import CLEARLY_MORE, DAY, HOUR, STEP, Levels, Peaks, unpacked
+
+if TYPE_CHECKING:
+    from stowplan_autoscaling.spec.recording import Gap
+
+    from .scaling import Scaling
+
+_LEAST_CORES: Final = 0.1
+"""A single peak is named only if it is also this much above the usual one."""
+
+
+class _Limit(NamedTuple):
+    """A lower maximum of replicas, or a lower memory limit, with the peaks of what it limits."""
+
+    value: float
+    peaks: Peaks
+    is_memory: bool
+    is_replayed: bool
+
+    def exceeded_by(self, level: float) -> str:
+        """Return a phrase such as "had 12 replicas, above its new maximum of 5"."""
+        if self.is_memory:
+            return f"used {ceil(level / 2**20)}Mi, above its new memory limit of {ceil(self.value / 2**20)}Mi"
+        return f"had {level:.0f} replicas, above its new maximum of {self.value:.0f}"
+
+
+class UnreplayedPeaks:
+    """The peaks of one workload that a candidate changes."""
+
+    def __init__(self, levels: Levels, today: Scaling, after: Scaling, workload: str) -> None:
+        self._levels, self._workload, self._candidate = levels, workload, after.loaded.candidate
+        own = levels.of(workload)
+        is_lent = today.lends_load(workload) and bool(own.cpu)
+        self._limits = [
+            _Limit(limit, levels.peaks(unpacked(own.memory[container])), is_memory=True, is_replayed=is_lent)
+            for container, limit in lower_memory_limits(today, after, workload).items()
+            if container in own.memory
+        ]
+        if (most := lower_maximum(today, after, workload)) is not None:
+            peaks, is_replayed = levels.peaks(unpacked(own.replicas)), is_lent and today.follows_cpu(workload)
+            self._limits.append(_Limit(most, peaks, is_memory=False, is_replayed=is_replayed))
+
+    def gaps(self) -> Iterator[Gap]:
+        """Yield a gap for each new limit below a usual peak that the window lacks, and that lends no load."""
+        for limit in self._limits:
+            peaks = limit.peaks
+            is_unseen = peaks.is_above_window or peaks.window <= limit.value
+            if not limit.is_replayed and peaks.usual > limit.value and is_unseen:
+                end = min((peaks.usual_at + DAY // 2) // HOUR * HOUR, self._levels.window_end)
+                yield new_gap(
+                    "peak-not-replayed",
+                    f"on {day_and_time(peaks.usual_at)}, {self._workload} {limit.exceeded_by(peaks.usual)}",
+                    remedy=f"replay that day from Prometheus, with {Term.END} {format_time(end * SECOND)} --no-peak",
+                    workloads=[self._workload],
+                )
+
+    def cautions(self) -> Iterator[Ruling]:
+        """Yield a side effect for each new limit that only a single peak has passed."""
+        first_hours = unpacked(self._levels.of(self._workload).replicas)[: DAY // STEP]
+        may_be_weekly = not np.nan_to_num(first_hours).any()
+        for limit in self._limits:
+            peaks = limit.peaks
+            if not peaks.recurring <= limit.value < peaks.highest or not (limit.is_memory or may_be_weekly):
+                continue
+            title = f"on {day_and_time(peaks.highest_at)}, {self._workload} {limit.exceeded_by(peaks.highest)}"
+            why = "That peak came once, but its history is under two weeks, so it may come every week."
+            if limit.is_memory:
+                why = "That peak is not usual, but the new limit would have killed the pod."
+            yield Ruling(
+                candidate=self._candidate, kind="price", text=f"sets a limit below a recorded peak: {title}",
+                workload=self._workload, check="peak", title=title, why=(why,),
+            )  # fmt: skip
+
+    def notes(self) -> Iterator[Note]:
+        """Yield a note about a higher peak of CPU that came once, or has ended."""
+        peaks = self._levels.peaks(unpacked(self._levels.of(self._workload).cpu))
+        if peaks.highest > max(CLEARLY_MORE * peaks.recurring, peaks.recurring + _LEAST_CORES):
+            used = f"on {day_and_time(peaks.highest_at)}, {self._workload} used {peaks.highest:.3g} cores"
+            usual = f"its usual peak is {peaks.recurring:.3g}, so that load was not replayed"
+            yield note("single-peak", used, usual, is_decisive=True)

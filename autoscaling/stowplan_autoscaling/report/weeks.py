@@ -1,0 +1,40 @@
+"""Chart the load of two weeks, with the replayed window and the usual peaks marked."""
+
+from __future__ import annotations
+
+from stowplan_autoscaling.experiment.comparison import ComparisonReport
+from stowplan_autoscaling.experiment.peak.levels import HOUR, TWO_WEEKS
+from stowplan_autoscaling.kernel import SECOND
+from stowplan_autoscaling.spec.errors import some_of
+from stowplan_scheduler.timestamps import format_time
+
+from . import palette
+from .charts import Chart, Charts, Series
+from .markup import Markup, key, legend
+from .sections import panel
+
+
+def build(comparison: ComparisonReport, charts: Charts) -> Markup | None:
+    """Return the chart, or None for an answer without the levels."""
+    peak = comparison.usual_peak
+    if peak is None or not any(peak.cores):
+        return None
+    start = peak.window_end - TWO_WEEKS
+    colours = {"Not replayed": palette.GREY, "The usual peak": palette.RED, "The window": palette.BLUE}
+    parts = []
+    for middle in range(start + HOUR // 2, peak.window_end, HOUR):
+        if any(abs(middle - replayed.at) <= HOUR for replayed in peak.replayed):
+            parts.append("The usual peak")
+        else:
+            parts.append("The window" if middle >= peak.window_start else "Not replayed")
+    areas = []
+    for name, colour in colours.items():
+        values = [cores if part == name else None for part, cores in zip(parts, peak.cores, strict=True)]
+        if any(values):
+            areas.append(Series(name=name, colour=colour, values=values))
+    top = max(filter(None, peak.cores))
+    chart = Chart(start=format_time(start * SECOND), seconds=TWO_WEEKS, top=top, unit="cores", areas=areas)
+    subject = some_of(peak.workloads) if peak.workloads else "the workloads"
+    words = f"The highest CPU of {subject} in each hour. Times are UTC."
+    keys = legend([key(area.colour, area.name, "area") for area in areas])
+    return panel("The last two weeks", "cores", charts.add(chart, words, is_small=True), words, keys)

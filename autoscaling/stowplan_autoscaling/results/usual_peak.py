@@ -1,0 +1,40 @@
+"""Define what an answer records about the two weeks before its window."""
+
+from __future__ import annotations
+
+from datetime import UTC, datetime
+from typing import Final
+
+from .report import ReportPart
+
+_WEEKDAYS: Final = ("Monday", "Tuesday", "Wednesday", "Thursday", "Friday", "Saturday", "Sunday")
+
+
+class ReplayedPeak(ReportPart, frozen=True, kw_only=True):
+    """Two hours around the Unix time `at`. Without a `workload`, the whole cluster had the load of those hours."""
+
+    at: int
+    workload: str = ""
+
+
+class UsualPeak(ReportPart, frozen=True, kw_only=True):
+    """The window, and the peaks at which harm was judged too. Times are Unix seconds."""
+
+    window_start: int
+    window_end: int
+    is_checked: bool = False
+    """Whether the peaks were looked for. If none is `replayed` then, the window has all that a run can be given."""
+    replayed: tuple[ReplayedPeak, ...] = ()
+    candidates: tuple[str, ...] = ()
+    """The candidates whose change took effect at a peak."""
+    cores: tuple[float | None, ...] = ()
+    """The highest CPU in each hour of the two weeks: of the changed `workloads`, or else of all."""
+    workloads: tuple[str, ...] = ()
+    week_monthly: float | None = None
+    """The monthly rate of the nodes of the last seven days, if it is over 10% from that of the window."""
+
+
+def day_and_time(seconds: int) -> str:
+    """Return a Unix time as in "Friday 2026-01-16 at 12:40 UTC", in any locale."""
+    moment = datetime.fromtimestamp(seconds, UTC)
+    return f"{_WEEKDAYS[moment.weekday()]} {moment:%Y-%m-%d} at {moment:%H:%M} UTC"

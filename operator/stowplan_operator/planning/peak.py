@@ -1,0 +1,54 @@
+"""Check a question at the usual peak, and read the whole cluster for that only if the change shares something."""
+
+from __future__ import annotations
+
+from collections.abc import Iterator
+from contextlib import contextmanager
+from typing import TYPE_CHECKING
+
+from stowplan_autoscaling.experiment.peak.checking import PeakCheck, absence_note, week_of
+from stowplan_autoscaling.experiment.peak.levels import read_levels
+from stowplan_autoscaling.experiment.peak.running import PeakRunner, PeakStoppedError
+from stowplan_autoscaling.experiment.peak_findings import PeakFindings
+from stowplan_autoscaling.experiment.storage.directory import claimed
+
+if TYPE_CHECKING:
+    from stowplan_autoscaling.experiment import Plan
+
+    from .inquiry import Inquiry
+
+
+def week_findings(plan: Plan) -> PeakFindings:
+    """Return what the levels tell about a cluster without a change, which is the cost of its last week."""
+    levels = read_levels(plan.first)
+    return PeakFindings() if levels is None or levels.absence else PeakFindings(summary=week_of(levels))
+
+
+def peak_findings(inquiry: Inquiry) -> PeakFindings | None:
+    """Return what the usual peak shows, or None if the window stands alone."""
+    plan = inquiry.early_plan.plan
+    if len(plan.loaded) == 1:
+        return week_findings(plan)
+    levels = read_levels(plan.first)
+    if levels is None:
+        return None
+    if levels.absence:
+        return PeakFindings(notes=[absence_note(levels)])
+    check = PeakCheck(plan, levels)
+    with _runner(inquiry, plan) as runner:
+        check.check_workloads(runner)
+    if check.needs_cluster:
+        with _runner(inquiry, inquiry.whole_plan) as runner:
+            check.check_cluster(runner, inquiry.whole_plan)
+    return check.findings()
+
+
+@contextmanager
+def _runner(inquiry: Inquiry, plan: Plan) -> Iterator[PeakRunner]:
+    with inquiry.listener.running(plan, inquiry.results) as progress:
+        inquiry.lock.enter_context(claimed(inquiry.results))
+        try:
+            yield PeakRunner(inquiry.results, inquiry.executor, inquiry.question.stop, progress)
+        except PeakStoppedError:
+            # No later stage may answer, since it could reuse earlier runs and pass without the peak.
+            raise KeyboardInterrupt from None

@@ -1,0 +1,94 @@
+"""Read the levels of two weeks, from which `plan` and `drill` find the usual peak."""
+
+from __future__ import annotations
+
+from collections.abc import Callable, Mapping
+from typing import Final, NamedTuple
+
+from stowplan_autoscaling.experiment.peak.levels import DAY, STEP, TWO_WEEKS, WEEK
+from stowplan_autoscaling.fitting.history import History, Signal
+from stowplan_autoscaling.spec.errors import some_of
+
+from .client import Client
+from .endpoint import PrometheusError
+from .lookback import _LookbackQueries, _queries, _Reader
+from .queries import _MEMORY, _OWNED, _OWNER
+
+_COARSE_STEP: Final = 3 * STEP
+_REPLICAS: Final = (Signal.DEPLOYMENT_REPLICAS, Signal.STATEFULSET_REPLICAS, Signal.ROLLOUT_REPLICAS)
+_OF_NODES: Final = (Signal.NODE_ALLOCATABLE, Signal.NODE_TYPES, Signal.NODE_TRAITS)
+_OWNERS: Final = (Signal.REPLICASET_OWNERS, Signal.JOB_OWNERS)
+_MINUTE: Final = 60
+
+
+class _Range(NamedTuple):
+    """A query that is evaluated every `step` seconds, over the last `length` seconds."""
+
+    query: str
+    step: int
+    length: int = TWO_WEEKS
+
+
+class _LevelQueries(_LookbackQueries):
+    """These queries read each sample of usage about once, and only a few samples of what seldom changes."""
+
+    def of_usage(self, window: int, glance: int) -> dict[Signal, _Range]:
+        """Return the queries for CPU and memory. A rate spans `window` seconds, and `glance` seconds hold a scrape."""
+        cores = self._owned(self._pod_cores(window), window)
+        memory = self._owned(self._containers("max_over_time", _MEMORY, _COARSE_STEP), _COARSE_STEP, _OWNED)
+        summaries = self.summaries(glance)
+        return {
+            Signal.CPU: _Range(f"sum by ({_OWNER}) ({cores})", STEP),
+            Signal.LARGEST_MEMORY: _Range(f"max by ({_OWNER}, container) ({memory})", _COARSE_STEP),
+            **{signal: _highest(summaries[signal], DAY, _COARSE_STEP) for signal in _OWNERS},
+        }
+
+    def of_replicas(self, glance: int) -> dict[Signal, _Range]:
+        """Return the queries for replicas. An HPA keeps a count for five minutes by default, so none is missed."""
+        fine = self.fine(glance)
+        return {signal: _highest(fine[signal], _COARSE_STEP, STEP) for signal in _REPLICAS}
+
+    def of_nodes(self, glance: int) -> dict[Signal, _Range]:
+        """Return the queries that price the nodes of the last week."""
+        summaries = self.summaries(glance)
+        traits = {signal: _highest(summaries[signal], DAY, _COARSE_STEP, WEEK) for signal in _OF_NODES}
+        return {Signal.NODES: _Range(self.fine(glance)[Signal.NODES], _COARSE_STEP, WEEK), **traits}
+
+
+def _highest(query: str, step: int, every: int, length: int = TWO_WEEKS) -> _Range:
+    """Return the highest value in each step, of a query that is evaluated `every` few seconds."""
+    # Prometheus 2 includes the start of a range, which belongs to the step before.
+    return _Range(f"max_over_time(({query})[{step - 1}s:{every}s])", step, length)
+
+
+def read_weeks(
+    client: Client, window: History, labels: Mapping[str, str], report: Callable[[str, int, int], None],
+    *, with_load: bool = True,
+) -> History:  # fmt: skip
+    """Return the series of the two weeks that end with a window. Raises PrometheusError, also for partial data.
+
+    Usage is read for the window's namespaces. The replicas of all others tell how much room they take.
+    Without `with_load`, only the nodes are read.
+    """
+    end, scrape = window.end, window.scrape_interval
+    rate_window, glance = max(STEP + scrape, 3 * scrape), max(scrape, _MINUTE) + _MINUTE // 4
+    has_owners = _queries(client, labels, window.start, end).has_owners
+    whole = _LevelQueries(labels, has_owners=has_owners)
+    # With an end between two steps, each series would come in two parts.
+    reader = _Reader(client, whole, end // _COARSE_STEP * _COARSE_STEP)
+    ranges = whole.of_nodes(glance)
+    if with_load:
+        narrow = _LevelQueries(
+            labels, has_owners=has_owners, namespaces=window.namespaces, is_exported=reader.is_exported
+        )
+        ranges = narrow.of_usage(rate_window, glance) | whole.of_replicas(glance) | ranges
+    signals = {}
+    for done, (signal, asked) in enumerate(ranges.items()):
+        report("reading the levels of two weeks", done, len(ranges))
+        signals[signal] = reader.over(asked.query, end - asked.length + 1, asked.step)
+    if warned := client.partial:
+        raise PrometheusError(f"{client.name} warned that the data may be partial: {some_of(warned)}")
+    return History(
+        start=end - TWO_WEEKS, end=end, step=STEP, coarse_step=_COARSE_STEP, rate_window=rate_window,
+        scrape_interval=scrape, signals=signals,
+    )  # fmt: skip
