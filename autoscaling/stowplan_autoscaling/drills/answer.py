@@ -131,7 +131,8 @@ def _time_to_normal(drill: DrillResult) -> str:
     if any(gap.code in {"control-plane-lost", "already-down"} for gap in drill.gaps):
         return "not known"
     if drill.weakened:
-        return f"never ({counted(sum(harm.missing for harm in drill.weakened), 'replica')})"
+        missing = sum(harm.missing for harm in drill.weakened)
+        return f"{counted(missing, 'replica')} {'stays' if missing == 1 else 'stay'} missing"
     if any(found.code in {"upgrade-blocked", "upgrade-timed-out"} for found in drill.findings):
         return "never"
     length = drill.recovery_seconds if drill.duration_seconds is None else drill.duration_seconds
@@ -151,7 +152,7 @@ def rows_of(report: DrillReport) -> list[tuple[Cell, Cell]]:
 def _status(drill: DrillResult) -> Cell:
     """Return the status. With a change, it says what it was before."""
     status, before = str(drill.status), drill.before
-    if before is not None and before.status != drill.status:
+    if before is not None and before.was_drilled and before.status != drill.status:
         status += f" (was {before.status})"
     elif before is not None and before.headroom and drill.headroom and before.headroom != drill.headroom:
         bound = "at least" if drill.is_at_least else "up to"

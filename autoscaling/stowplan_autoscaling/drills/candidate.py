@@ -6,10 +6,12 @@ import math
 from collections.abc import Collection, Iterator, Mapping, Sequence
 from contextlib import closing
 from dataclasses import replace
+from itertools import pairwise
 from typing import Any, Final, NamedTuple
 
 import msgspec
 
+from stowplan_autoscaling.experiment.confidence.boot_time import boot_time_notes
 from stowplan_autoscaling.experiment.confidence.coverage import report_of
 from stowplan_autoscaling.experiment.judging.fault_rules import status_of
 from stowplan_autoscaling.kernel import SECOND
@@ -20,6 +22,7 @@ from stowplan_autoscaling.results.findings.wording import shortage_has
 from stowplan_autoscaling.results.notes import Note
 from stowplan_autoscaling.results.report import NodeShare, Recovery
 from stowplan_autoscaling.spec.gaps import new_gap
+from stowplan_autoscaling.spec.option_terms import terms_of
 from stowplan_autoscaling.spec.recording import Gap
 from stowplan_autoscaling.spec.values import format_duration
 
@@ -102,7 +105,11 @@ class CandidateDrills:
         harms = [harm for runs in self._seen.values() for run in runs for harm in run.harms]
         short = self._focus.among(self._calm.recovery.short_before)
         needs = {name: need for name, need in self._loaded.needs.items() if name in self._focus or need.operator}
+        waits = any(_waits_for_new_nodes(kind, run) for kind, runs in self._seen.items() for run in runs)
+        with terms_of(self._loaded.simulation):
+            boot_time = list(boot_time_notes(self._loaded, is_decisive=waits))
         return [
+            *boot_time,
             *unseen_webhooks(self._loaded, harms),
             *wording.notes(short, self._seen, self._settings.factor),
             *wording.of_needs(needs, self._exposed),
@@ -241,3 +248,10 @@ class CandidateDrills:
     def confirmed(self, drill: DrillResult, outcome: Outcome) -> tuple[Fix, ...]:
         """Run a drill again with its fixes, and return each with what that showed."""
         return FixTrials(self._runs, self._focus, drill, outcome).tried_fixes()
+
+
+def _waits_for_new_nodes(kind: str, run: Recovery) -> bool:
+    """Return whether the result of a drill depends on how soon new nodes come."""
+    has_grown = any(later.nodes > earlier.nodes for earlier, later in pairwise(run.timeline))
+    is_late = any(harm.cause == "node-start-up" for harm in run.harms)
+    return bool(run.need_new_node) or is_late or (has_grown and kind in {"traffic", "spot"})

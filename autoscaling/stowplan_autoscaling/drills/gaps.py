@@ -171,12 +171,15 @@ def control_plane_nodes(loaded: LoadedSimulation) -> set[str]:
 
 
 def lost_control_plane(loaded: LoadedSimulation, lost: Sequence[NodeShare], working: Sequence[NodeShare]) -> list[Gap]:
-    """Return a gap if a fault leaves no majority of several control-plane nodes. In a run, the API never fails."""
+    """Return a gap if a fault leaves no majority of the control-plane nodes. In a run, the API never fails."""
     members = control_plane_nodes(loaded)
     before = members.intersection(node.node for node in working)
     after = before.difference(node.node for node in lost)
-    if len(members) < 2 or after == before or 2 * len(after) > len(members):
+    if after == before or 2 * len(after) > len(members):
         return []
+    if len(members) == 1:
+        reason = "the only control-plane node would be down, and no pod is replaced until it is back"
+        return [new_gap("control-plane-lost", reason)]
     reason = (
         f"{len(members) - len(after)} of {len(members)} control-plane nodes would be down, "
         "and no pod is replaced while etcd has no quorum"

@@ -60,7 +60,8 @@ def _verdict(report: DrillReport) -> list[str]:
     if not report.baseline and (lost := [drill for drill in drills if drill.loses_control_plane]):
         fault = _FAULTS[lost[0].kind].format(short_target(lost[0]))
         failures = f"{subject} fails {_share(failed, drills)}" if failed else "no lost pod would come back"
-        return [f"the control plane would lose its quorum {fault}", failures]
+        others = [drill for drill in failed or degraded if not drill.loses_control_plane]
+        return [f"the control plane would be down {fault}", failures, _damage(_worst(others)) if others else ""]
     if failed:
         return [f"{subject} {still}fails {_share(failed, drills)}", _damage(_worst(failed))]
     if degraded:

@@ -24,6 +24,7 @@ class Asked(NamedTuple):
     multiplies_load: bool = False
     is_own_example: bool = False
     """The drills ran on their own example, which `plan` does not know."""
+    routes_workloads: bool = False
 
 
 def next_step(report: DrillReport, asked: Asked) -> Paragraph:
@@ -66,6 +67,8 @@ def _for_change(report: DrillReport, asked: Asked) -> Paragraph:
     if set(statuses) == {"not applicable"}:
         return _step("choose another drill, such as `stowplan drill node`.")
     text = "apply it." if is_alone else "apply the alternative that you prefer."
+    if asked.routes_workloads:
+        text += " The profile gets no pod until the workloads of --scheduler-for have its schedulerName."
     if not asked.is_own_example:
         text += " If you have not planned it yet, first see its cost and its effect under load with `stowplan plan`."
     return _step(text)

@@ -64,6 +64,8 @@ class Before(ReportPart, frozen=True, kw_only=True):
     duration_seconds: float | None = None
     headroom: float | None = None
     is_worse: bool = False
+    was_drilled: bool = True
+    """False for a node that was drilled only with the change. Its `status` is then "not evaluated"."""
 
 
 class DrillResult(ReportPart, frozen=True, kw_only=True):
@@ -182,11 +184,11 @@ def before_of(after: DrillResult, baseline: Sequence[DrillResult], siblings: Seq
     kin = [each for each in baseline if each.kind == after.kind]
     same = [each for each in kin if each.target == after.target] or kin
     before = max(same, key=lambda each: SEVERITY[each.status])
+    worse = is_worse(_damage(after), _damage(before), _damages(after.kind, kin), _damages(after.kind, siblings))
+    if after.kind in {"node", DRAIN} and before.target != after.target:
+        return Before(status="not evaluated", is_worse=worse, was_drilled=False)
     return Before(
-        status=before.status,
-        duration_seconds=before.duration_seconds,
-        headroom=before.headroom,
-        is_worse=is_worse(_damage(after), _damage(before), _damages(after.kind, kin), _damages(after.kind, siblings)),
+        status=before.status, duration_seconds=before.duration_seconds, headroom=before.headroom, is_worse=worse
     )
 
 

@@ -336,7 +336,7 @@ GAP_CODES: Final[Mapping[str, GapCode]] = {
         remedy="repair that first; `stowplan plan` says why it is down",
     ),
     "control-plane-lost": GapCode(
-        "A drill leaves half or more of several control-plane nodes down",
+        "A drill leaves the only control-plane node down, or half or more of several",
         remedy="run at least three control-plane nodes, with fewer than half of them in any zone or on spot",
     ),
     "quorum-unknown": GapCode(

@@ -23,6 +23,11 @@ class Term(Enum):
     CATALOG = "--catalog", "the chart's simulations.prices.catalog", "spec.instanceTypesFile"
     INSTANCE_TYPES = "--catalog", "spec.instanceTypes", "spec.instanceTypes"
     PROFILES = "--scheduler-config", "spec.schedulerProfiles.configuration", "spec.schedulerProfiles"
+    BOOT_TIME = (
+        "spec.provider.boot.median in the simulation.yaml of the results, and run that file",
+        "spec.provider.boot.median",
+        "spec.provider.boot.median",
+    )
 
     SET = "--set", "spec.change.set"
     MANIFESTS = "-f", "spec.change.manifests"

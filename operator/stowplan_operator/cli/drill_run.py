@@ -94,6 +94,7 @@ def run_drill(options: Mapping[str, Any], commands: PrintedCommands, of_cluster:
             fails_gate=bool(failures),
             multiplies_load=any(target_and_key(argument)[1] == LOAD for argument in proposal.sets),
             is_own_example=is_own_example,
+            routes_workloads=bool(proposal.scheduler_for),
         )
         _print(report, options, asked, commands)
         if not options["no_report"] and not report.is_interrupted:

@@ -33,11 +33,13 @@ def crashing():
     return cluster
 
 
-@pytest.mark.parametrize(("members", "zones"), [((0, 1, 3), ["a"]), ((0, 1), ["a", "b"]), ((0, 1, 2), []), ((0,), [])])
-def test_losing_half_of_several_control_plane_nodes_does_not_pass(tmp_path, members, zones):
+@pytest.mark.parametrize(
+    ("members", "zones"), [((0, 1, 3), ["a"]), ((0, 1), ["a", "b"]), ((0, 1, 2), []), ((0,), ["a"])]
+)
+def test_losing_half_of_the_control_plane_nodes_does_not_pass(tmp_path, members, zones):
     report = drilled(with_control_plane(*members), tmp_path, "zone")
     assert [result.target for result in report.drills if result.status != "passed"] == zones
-    assert ("would lose its quorum" in headline(report)) == bool(zones)
+    assert ("control plane would be down" in headline(report)) == bool(zones)
 
 
 @pytest.mark.parametrize("kind", ["node", "upgrade"])
@@ -80,3 +82,18 @@ def test_a_pod_whose_owner_is_no_controller_is_not_said_to_stay_down(tmp_path):
     cluster.of("Pod")[0]["metadata"]["ownerReferences"][0]["controller"] = False
     [result] = drilled(cluster, tmp_path, "node").drills
     assert (result.status, [gap.code for gap in result.gaps]) == ("not evaluated", ["operator-unknown"])
+
+
+def test_a_drill_that_fails_still_fails_on_the_only_control_plane_node(tmp_path):
+    cluster = with_control_plane(1).bare_pod("debug")
+    report = drilled(cluster, tmp_path, "node", nodes=cluster.nodes[:2])
+    found = [(result.status, result.loses_control_plane) for result in report.drills]
+    assert found == [("passed", False), ("failed", True)]
+
+
+@pytest.mark.parametrize(("cpu", "is_named"), [("3", True), ("1", False)])
+def test_the_assumed_boot_time_is_named_if_a_pod_needs_a_new_node(tmp_path, cpu, is_named):
+    cluster = Cluster(2, karpenter=["on-demand"]).deployment("web", 2, cpu=cpu)
+    report = drilled(cluster, tmp_path, "node", nodes=cluster.nodes[:1])
+    shown = [note.text for note in report.note_details if note.is_decisive]
+    assert any("spec.provider.boot.median" in text for text in shown) == is_named

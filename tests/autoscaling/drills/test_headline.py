@@ -3,6 +3,7 @@
 import pytest
 from msgspec.structs import replace
 
+from stowplan_autoscaling.drills.answer import rows_of
 from stowplan_autoscaling.drills.headline import headline
 from stowplan_autoscaling.drills.result import DrillReport, DrillResult, before_of
 from stowplan_autoscaling.results.report import Finding, WorkloadHarm
@@ -55,3 +56,11 @@ def test_a_change_is_not_blamed_for_an_old_fault():
     assert text == "Harm: shop/web would be down for 40 s if zone a is lost. The change makes 1 drill worse."
     text = headline_of(drill("failed", old), baseline=baseline)
     assert text == 'No harm found, and no drill gets worse. The cluster still fails the drill "zone a".'
+
+
+@pytest.mark.parametrize(("node", "shown"), [("a", "passed (was failed)"), ("b", "passed")])
+def test_a_node_has_an_earlier_result_only_if_the_baseline_drilled_it(node, shown):
+    after = drill("passed", kind="node", target=node)
+    after = replace(after, before=before_of(after, [drill("failed", harm("web", missing=1), kind="node")]))
+    [(_, status)] = rows_of(DrillReport(name="shop", start="", drills=(after,)))
+    assert status.text == shown

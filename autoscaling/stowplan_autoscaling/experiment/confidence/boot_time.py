@@ -1,0 +1,26 @@
+"""Name the assumed boot time of nodes, for plans and drills."""
+
+from __future__ import annotations
+
+from collections.abc import Iterator
+from typing import TYPE_CHECKING
+
+from stowplan_autoscaling.results.notes import Note, note
+from stowplan_autoscaling.spec.node_pools import BootTime
+from stowplan_autoscaling.text.durations import seconds
+from stowplan_autoscaling.text.terms import Term
+
+if TYPE_CHECKING:
+    from stowplan_autoscaling.loading.load import LoadedSimulation
+
+
+def boot_time_notes(loaded: LoadedSimulation, *, is_decisive: bool) -> Iterator[Note]:
+    """Yield the note on the default boot time, unless the cluster or the user has given another."""
+    boot = loaded.spec.provider.boot
+    if loaded.pools and boot == BootTime():
+        yield note(
+            "boot-time",
+            f"a new node is assumed to register {seconds(boot.median / 1e9)} after its launch",
+            remedy=f"if yours take longer, set {Term.BOOT_TIME}",
+            is_decisive=is_decisive,
+        )
