@@ -24,6 +24,7 @@ from stowplan_scheduler.timestamps import format_time, parse_time
 
 from .autoscalers.pod_autoscalers import KIND as HPA
 from .autoscalers.pod_autoscalers import stored_hpa
+from .grown_load import scale_for_grown_load
 from .restarts import restarted_pods
 
 if TYPE_CHECKING:
@@ -61,6 +62,8 @@ def create_objects(world: World, *, after_settling: bool = False) -> None:
             world.server.create(manifest.kind, obj)
         except ApiError as failure:
             world.event("FailedCreate", manifest.described, str(failure), kind="Warning")
+    if world.spec.recording is not None and not after_settling:
+        scale_for_grown_load(world)
 
 
 def _waits_for_window(manifest: Manifest, world: World) -> bool:
