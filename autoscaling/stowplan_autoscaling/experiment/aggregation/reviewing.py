@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Mapping, Sequence
+from collections.abc import Iterator, Mapping, Sequence
 from typing import TYPE_CHECKING
 
 import msgspec
@@ -183,9 +183,26 @@ def with_figures(answer: ComparisonReport, simulated: ComparisonReport) -> Compa
     decided, covered = answer.coverage or Coverage(), simulated.coverage or Coverage()
     elsewhere = [gap for gap in covered.gaps if not gap.candidates]
     coverage = msgspec.structs.replace(covered, gaps=(*decided.gaps, *elsewhere))
+    rulings = (*answer.rulings, *_stalled_releases(simulated))
     return msgspec.structs.replace(
-        simulated, verdict=answer.verdict, review=answer.review, rulings=answer.rulings, coverage=coverage
+        simulated, verdict=answer.verdict, review=answer.review, rulings=rulings, coverage=coverage
     )
+
+
+def _stalled_releases(simulated: ComparisonReport) -> Iterator[Ruling]:
+    """Yield a side effect for each rollout of the change that a run saw stall. It fails no gate, as it needs no run."""
+    for candidate in simulated.candidates:
+        for found in candidate.findings:
+            if found.code == "rollout-stalled" and (name := found.objects[0]) in candidate.rolled_out:
+                advice = [f"Plan it again with this edit: {found.fix}."] if found.edits else []
+                yield Ruling(
+                    candidate=candidate.name,
+                    kind="price",
+                    text=f"starts a rollout of {name} that stalls",
+                    title=f"the rollout of {name} would stall",
+                    why=(*found.why, *advice),
+                    workload=name,
+                )
 
 
 def field_names(diff: Sequence[ObjectChange], *bearings: str) -> tuple[str, ...]:
