@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import dataclasses
+from collections import Counter
 from collections.abc import Mapping, Sequence
 from functools import cached_property
 from itertools import cycle, filterfalse, islice
@@ -32,7 +33,7 @@ if TYPE_CHECKING:
     from stowplan_autoscaling.results.findings.causes.constraint import Evidence
     from stowplan_autoscaling.supply.pools import MachineType, Pool
     from stowplan_scheduler.framework.pod_info import PodInfo
-    from stowplan_scheduler.objects import Pod
+    from stowplan_scheduler.objects import Node, Pod
 
     from .launches import Launches
     from .placement import Placement
@@ -41,6 +42,7 @@ _MOST_PODS: Final = 200
 """A fix that places this many pods of a workload is not tried on the others."""
 _MOST_WORKLOADS: Final = 20
 _MOST_TYPES: Final = 2
+_MOST_MODELS: Final = 20
 
 
 class FixTrial:
@@ -72,6 +74,29 @@ class FixTrial:
         if settings not in results:
             results[settings] = self._places_all(workload, remedy, origins)
         return results[settings]
+
+    def missing_nodes(self, groups: Mapping[str, str]) -> dict[str, int]:
+        """Return, by workload, how many more fixed nodes its group needs for all the Pending pods in that group.
+
+        `groups` has the node group of each workload. A workload that no such node would help is left out.
+        """
+        placement, server = self.placement, self._assembly.server
+        added, helped = Counter[str](), []
+        with self._what_if.trial():
+            cluster = _Cluster(self._what_if, placement.launches, (), {})
+            for workload, group in groups.items():
+                pods = [server.get("Pod", life.key) for life in placement.lives(workload, PENDING)]
+                if len(pods) > _MOST_PODS or placement.launches.matching(pods[0]):
+                    continue
+                own = {life.node for life in placement.lives(workload, READY, STARTING)}
+                models = sorted(cluster.nodes_of(group), key=lambda node: node.metadata.name not in own)[:_MOST_MODELS]
+                for pod in filterfalse(cluster.place, pods):
+                    if not any(cluster.place_on_copy(pod, model, added.total()) for model in models):
+                        break
+                    added[group] += 1
+                else:
+                    helped.append(workload)
+        return {workload: added[groups[workload]] for workload in helped}
 
     def _places_all(self, workload: str, remedy: Remedy, origins: Origins) -> bool:
         placement, server = self.placement, self._assembly.server
@@ -166,14 +191,30 @@ class _Cluster:
 
     def grow(self, group: str, count: int) -> None:
         """Add copies of a fixed group's nodes, with the pods of their DaemonSets."""
-        what_if = self._what_if
-        models = [node for node in what_if.nodes.values() if group_of(node.metadata.labels) == group]
-        for number, model in enumerate(islice(cycle(models), count)):
-            name = f"{group}-trial-{number}"
-            metadata = replace(model.metadata, name=name, labels={**model.metadata.labels, HOSTNAME_LABEL: name})
-            what_if.snapshot.add(empty_node(replace(model, metadata=metadata)))
-            for pod in filterfalse(what_if.is_movable, what_if.info(model.metadata.name).pods):
-                what_if.snapshot.add_pod(what_if.interner.info(_numbered(pod.pod, number, pod.pod)), name)
+        for number, model in enumerate(islice(cycle(self.nodes_of(group)), count)):
+            self._add_copy(model, number)
+
+    def nodes_of(self, group: str) -> list[Node]:
+        """Return the present nodes of a group, or for "" those that are in none."""
+        return [node for node in self._what_if.nodes.values() if group_of(node.metadata.labels) == group]
+
+    def place_on_copy(self, pod: Pod, model: Node, number: int) -> bool:
+        """Add a copy of a node if that gives the pod a place. Return whether it did."""
+        snapshot = self._what_if.snapshot
+        snapshot.fork()
+        self._add_copy(model, number)
+        if self.place(pod):
+            snapshot.commit()
+            return True
+        snapshot.revert()
+        return False
+
+    def _add_copy(self, model: Node, number: int) -> None:
+        what_if, name = self._what_if, f"{group_of(model.metadata.labels)}-trial-{number}"
+        metadata = replace(model.metadata, name=name, labels={**model.metadata.labels, HOSTNAME_LABEL: name})
+        what_if.snapshot.add(empty_node(replace(model, metadata=metadata)))
+        for pod in filterfalse(what_if.is_movable, what_if.info(model.metadata.name).pods):
+            what_if.snapshot.add_pod(what_if.interner.info(_numbered(pod.pod, number, pod.pod)), name)
 
     def _launch(self, pool: Pool, pod: PodInfo) -> str | None:
         snapshot, machines = self._what_if.snapshot, self._machines[pool.name]

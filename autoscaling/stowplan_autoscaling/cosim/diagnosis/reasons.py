@@ -31,6 +31,7 @@ from stowplan_scheduler.quantity import format_quantity
 
 from .obstacles import owner_name
 from .placement import Placement, refusal_of
+from .waits import Waits
 
 if TYPE_CHECKING:
     from stowplan_autoscaling.cluster.pods import ClusterPod
@@ -60,6 +61,7 @@ class Reasons:
         """This maps each workload with demand to the times in which it had pods that were not ready yet."""
         self._refused: dict[str, tuple[ClusterPod, Constraint | None]] = {}
         """By workload, this is why the node autoscaler launched no node for its last pod that stopped waiting."""
+        self.waits = Waits(assembly)
         self._lost: dict[str, Evidence] = {}
         """This maps the key of a running Job to the reason why it last lost a pod."""
         self._failed_jobs: list[tuple[str, Evidence]] = []
@@ -172,6 +174,7 @@ class Reasons:
             evidence = self._why_killed(objects[0])
         elif found.code == "rollout-stalled" and not found.evidence["detail"]:
             evidence = self._why_pending(name) or self._why_killed(name) or self._why_not_ready(name)
+            evidence = evidence or self._why_waited(name)
         elif has_trait(found, Trait.LACKS_NODE):
             evidence = self._why_pending(name)
             if name in self._clues.preempted:
@@ -218,9 +221,21 @@ class Reasons:
         part = max((*_BY_PART, "supply"), key=lambda each: split.get(each, 0.0))
         # Pods that are Pending at the end may only be waiting for a node that is on its way.
         refusal = self._why_pending(workload.workload) if workload.pending.final or part == "supply" else {}
+        # The split has only the pods that became ready, and not those that a scale-down took while they were Pending.
+        pending_seconds = workload.pending.mean * self._world.seconds
+        other_seconds = split.get(part, 0.0) * workload.waiting.ready.count if part != "supply" else 0.0
+        if not refusal and pending_seconds > max(other_seconds, workload.unavailable_seconds / 2):
+            refusal = self._why_waited(workload.workload)
         if refusal or part == "supply":
             return refusal
         return {"reason": _BY_PART[part], "delay": split[part]} if split.get(part, 0.0) >= _SLOW else {}
+
+    def _why_waited(self, name: str) -> Evidence:
+        """Return what kept a workload's pods Pending earlier in the run."""
+        peak = self.waits.peaks.get(name)
+        if peak is None:
+            return {}
+        return replace(peak, rule="nodes-full").evidence if peak.rule == "no-room" else peak.evidence
 
     def _why_not_replaced(self, name: str) -> Evidence:
         """Return the lost node that still holds a pod of the workload, if there is one."""
@@ -272,6 +287,8 @@ class Reasons:
     def _why_pending(self, name: str) -> Evidence:
         """Return what keeps a workload's pods Pending, or else why the node autoscaler refused an earlier one."""
         if (pod := self.placement.pending(name)) and (constraint := self.placement.why_pending(name, pod)):
+            if (peak := self.waits.peaks.get(name)) and peak.rule == constraint.rule == "no-room":
+                constraint = replace(constraint, more_nodes=peak.more_nodes)
             return constraint.evidence
         pod, refusal = self._refused.get(name, (None, None))
         return self.placement.with_limit(pod, refusal).evidence if pod and refusal else {}

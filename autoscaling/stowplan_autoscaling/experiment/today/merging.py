@@ -49,12 +49,12 @@ def with_real_figures(simulated: Sequence[_Found], read: Sequence[report.Finding
 
 
 def one_for_each_object(findings: Sequence[Finding]) -> list[Finding]:
-    """Return the findings with each further fault of a broken object told under its first, unless both have edits."""
+    """Return the findings with each further fault of a broken object told under its first, unless both have a fix."""
     kept: list[Finding] = []
     places: dict[tuple[str, ...], int] = {}
     for found in findings:
         place = places.setdefault(found.objects, len(kept)) if is_urgent(found) and found.title else len(kept)
-        if place == len(kept) or (found.edits and kept[place].edits):
+        if place == len(kept) or (found.edits and _has_own_remedy(kept[place])):
             kept.append(found)
             continue
         first = kept[place]
@@ -71,6 +71,10 @@ def one_for_each_object(findings: Sequence[Finding]) -> list[Finding]:
             text=first.text,
         )
     return kept
+
+
+def _has_own_remedy(found: Finding) -> bool:
+    return bool(found.edits) or "more_nodes" in found.evidence
 
 
 def is_urgent(found: Finding) -> bool:

@@ -26,6 +26,10 @@ class Constraint(msgspec.Struct, frozen=True, omit_defaults=True):
     """The pool that refuses the pod, or else the node group of the largest node that it could use."""
     running: int = 0
     """This many pods of the workload have a node."""
+    waited: int = 0
+    """For a wait that is over, this many pods were Pending at its peak."""
+    more_nodes: int = 0
+    """This many more nodes of `pool` would hold its Pending pods at the peak. It is 0 if that is not known."""
 
     @property
     def evidence(self) -> Evidence:

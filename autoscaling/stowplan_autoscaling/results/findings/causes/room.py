@@ -43,10 +43,10 @@ _FACTORS: Final = (2, 4, 10)
 
 def old_pod_first(problem: Problem) -> Remedy:
     """Let a rollout do without a surge pod, if only that one is Pending and another replica serves meanwhile."""
-    running = Constraint.of(problem.evidence).running
+    found = Constraint.of(problem.evidence)
 
     def strategy(_: Problem, workload: Manifest) -> Values:
-        if min(running, replicas_of(workload)) < 2:
+        if found.waited or min(found.running, replicas_of(workload)) < 2:
             return {}
         return {"spec.strategy.rollingUpdate.maxSurge": "0", "spec.strategy.rollingUpdate.maxUnavailable": "1"}
 
@@ -94,7 +94,8 @@ def quantity(resource: str, nanos: int) -> str:
 
 def _larger_group(nodes: int, problem: Problem) -> Remedy:
     """Add nodes to a group that no autoscaler scales."""
-    name = f"{GROUP} {pool_name_of(Constraint.of(problem.evidence).pool)}"
+    found = Constraint.of(problem.evidence)
+    name, nodes = f"{GROUP} {pool_name_of(found.pool)}", max(nodes, found.more_nodes)
     group = problem.origins.group_objects.get(name)
     if problem.drill or group is None or not is_fixed_group(group):
         return Remedy()
@@ -216,6 +217,7 @@ def _allow_on_demand(problem: Problem) -> Remedy:
 GROW_GROUP: Final = [partial(_larger_group, nodes) for nodes in (1, 2, 3, 4, 6, 10, 20)]
 ADD_NODE: Final = Fix("grow a node group of fixed size", *GROW_GROUP, is_tried=True)
 _SMALLER: Final = [partial(_smaller_request, share) for share in _SHARES]
+_MORE_NODES: Final = "the Pending pods would fit on {more_nodes:more node}"
 _REPLICATE: Final = "replicate the data to another node and zone"
 
 RAISE_LIMIT: Final = Fix(
@@ -238,7 +240,14 @@ REASONS: Final = {
             *GROW_GROUP,
             is_tried=True,
         ),
-        if_known=("the nodes with room cannot attach its volume {claims}",),
+        if_known=("the nodes with room cannot attach its volume {claims}", _MORE_NODES),
+        shortage="no-room",
+        traits=Trait.NEEDS_MORE_NODES,
+    ),
+    "nodes-full": Cause(
+        ("its nodes were full", "up to {waited:pod} found no node with {asked} {resource} free"),
+        ADD_NODE,
+        if_known=(_MORE_NODES,),
         shortage="no-room",
         traits=Trait.NEEDS_MORE_NODES,
     ),
