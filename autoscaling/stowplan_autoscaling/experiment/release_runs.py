@@ -15,6 +15,7 @@ from stowplan_autoscaling.diff.scheduling import SchedulingChange, scheduling_ch
 from stowplan_autoscaling.results.records import TABLES, PodRecord
 from stowplan_scheduler import __version__
 
+from .checks.rollout import Releases
 from .executors.cell import COMPLETE, FAILED, Cell, folder_of
 from .executors.executor import Silent
 from .executors.release_cell import stored_releases
@@ -140,7 +141,12 @@ class Rehearser:
         if rehearsal.obstacle:
             return rehearsal
         runs = self._releases(change, len(seeds) if self.extent == "any size" else 0)
-        return None if runs is None else replace(rehearsal, before=runs[0], after=runs[1])
+        if runs is None:
+            return None
+        before, after = runs
+        stalled = {run.stalled for run in after if run.stalled} - {run.stalled for run in before}
+        hanging = set(filter(Releases(change.before, {}).hangs_today, stalled))
+        return replace(rehearsal, before=before, after=after, hanging_today=hanging)
 
     def _obstacle(self, change: SchedulingChange, replay: Replay) -> Obstacle:
         if self.extent == "none":

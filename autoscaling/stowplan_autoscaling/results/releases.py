@@ -47,6 +47,14 @@ class ReleasedState(ReportPart, frozen=True, kw_only=True):
     monthly_cost: float
 
 
+class PendingWorkload(ReportPart, frozen=True, kw_only=True):
+    """A workload with Pending pods today. All get a node in `before` runs without the profile, and `after` with it."""
+
+    workload: str
+    before: int
+    after: int
+
+
 class AfterReleases(ReportPart, frozen=True, kw_only=True):
     """What another way of scheduling does once rollouts have replaced the pods, on both sides.
 
@@ -72,6 +80,12 @@ class AfterReleases(ReportPart, frozen=True, kw_only=True):
     """How much more a month costs in the replay, or 0 if noise or restarts explain a rise. A cost gate reads it."""
     yields_to_replay: bool = False
     """Whether the replay sets the cost, because the profile matters more for Jobs, which no rehearsal has."""
+    pending: tuple[PendingWorkload, ...] = ()
+
+    @property
+    def places_pods(self) -> bool:
+        """Return whether the profile gives a node to pods that are Pending today, more often than rollouts alone."""
+        return any(workload.after > workload.before for workload in self.pending)
 
     @property
     def rise(self) -> float:

@@ -74,3 +74,8 @@ def test_replicas_in_one_zone_count_from_half_of_the_readings(seeds, is_said):
     after = [run(8, 8, in_one_zone=(WEB,) if seed < seeds else ()) for seed in range(4)]
     titles = [ruling.title for ruling in rehearsal([run(10, 10)] * 4, after).side_effects()]
     assert titles == ([f"all replicas of {WEB} would run in one zone"] if is_said else [])
+
+
+def test_a_stall_is_no_harm_if_the_rollout_hangs_on_the_untouched_cluster():
+    found = Rehearsal(change=CHANGE, before=[run(10, 10)] * 4, after=[run(stalled=WEB)] * 4, hanging_today={WEB})
+    assert not [*found.harms(), *found.side_effects()]

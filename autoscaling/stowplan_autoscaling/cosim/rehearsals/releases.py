@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from collections import Counter, defaultdict
-from collections.abc import Callable, Mapping
+from collections.abc import Callable, Container, Mapping
 from typing import TYPE_CHECKING, Final
 
 from msgspec.structs import replace
@@ -11,7 +11,7 @@ from msgspec.structs import replace
 from stowplan_autoscaling.cosim.observers.pods import PENDING, READY, STARTING, TERMINATING
 from stowplan_autoscaling.inputs.formats.amounts import HOURS_PER_MONTH
 from stowplan_autoscaling.inputs.keys import Key
-from stowplan_autoscaling.kernel import SECOND
+from stowplan_autoscaling.kernel import MINUTE, SECOND
 from stowplan_autoscaling.loading.admission.applying import RESTARTED_AT
 from stowplan_autoscaling.results.levels import rounded
 from stowplan_autoscaling.results.releases import Reading
@@ -21,6 +21,7 @@ from .next_release import CongestedError, ReleaseRehearsal
 
 if TYPE_CHECKING:
     from stowplan_autoscaling.loading.load import LoadedSimulation
+    from stowplan_scheduler.objects import PodTemplateSpec
 
 _MOST_WAVES: Final = 20
 _MOST_WAITS: Final = 12
@@ -49,17 +50,24 @@ class ReleasedCluster(ReleaseRehearsal):
         super().__init__(simulation, replicas)
         self._released, self._quiet, self._stop = simulation.released, int(quiet * SECOND), stop
 
-    def release_all(self, number: int, progress: Callable[[float], None]) -> None:
-        """Roll out each workload once, in the seed's order for round `number`. Raises StalledError, StoppedError."""
+    def release_all(self, number: int, progress: Callable[[float], None], pending: Container[str] = ()) -> None:
+        """Roll out each workload once, in the seed's order for round `number`. Raises StalledError, StoppedError.
+
+        The workloads in `pending` lacked a node before any release, so their rollouts need not finish.
+        """
         streams = self._assembly.world.streams
         order = sorted(self._released, key=lambda name: (streams.uniform("release", f"{number} {name}"), name))
         waves = min(_MOST_WAVES, len(order))
         for first in range(waves):
             wave = order[first::waves]
+            templates = {name: self._release(name, number) for name in wave}
             for name in wave:
-                self._release(name, number)
-            for name in wave:
-                self._finish(name)
+                try:
+                    self._finish(name)
+                except StalledError:
+                    if name not in pending:
+                        raise
+                    self._undo_if_stuck(Key.parse(name), templates[name])
             progress((first + 1) / waves)
 
     def settled(self) -> Reading:
@@ -71,14 +79,22 @@ class ReleasedCluster(ReleaseRehearsal):
                 break
         return self._reading()
 
-    def _release(self, name: str, number: int) -> None:
+    def _release(self, name: str, number: int) -> PodTemplateSpec:
+        """Begin a rollout, and return the former template."""
         workload = Key.parse(name)
-        template = self._server.get(workload.kind, workload.path).spec.template
+        template: PodTemplateSpec = self._server.get(workload.kind, workload.path).spec.template
         annotations = {**template.metadata.annotations, RESTARTED_AT: f"release {number}"}
         metadata = replace(template.metadata, annotations=annotations)
         spec = replace(template.spec, scheduler_name=self._released[name])
         self._holdups.pop(name, None)
         self._set_template(workload, replace(template, metadata=metadata, spec=spec))
+        return template
+
+    def _undo_if_stuck(self, workload: Key, template: PodTemplateSpec) -> None:
+        """Roll back if old pods remain, or else the surge pods would take the room that other rollouts free."""
+        if self._progress(workload).old:
+            self._set_template(workload, template)
+            self._run_for(MINUTE)
 
     def _finish(self, name: str) -> None:
         try:

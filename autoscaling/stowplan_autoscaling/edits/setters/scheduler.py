@@ -3,14 +3,18 @@
 from __future__ import annotations
 
 import re
+from typing import Final
 
 from stowplan_autoscaling.edits.edit import Object
 from stowplan_autoscaling.edits.field_paths import assign
 from stowplan_autoscaling.inputs.errors import FieldError, shown
 from stowplan_autoscaling.loading.changed_fields import SCHEDULER
-from stowplan_autoscaling.loading.owners import at
+from stowplan_autoscaling.loading.owners import at, entries, put
 
 from .common import Setter, check_choice
+
+_PACKING_WEIGHT: Final = 10
+"""With its default weight of 1, NodeResourcesFit loses against the plugins that spread pods."""
 
 
 def setters_of(value: Object) -> dict[str, Setter]:
@@ -36,6 +40,12 @@ def _pack(value: Object, _: str, text: str) -> None:
     _strategy(value, "MostAllocated")["resources"] = [
         {"name": name, "weight": weight} for name, weight in weights.items()
     ]
+    scoring, everywhere = (entries(at(value, "spec", "plugins", point), "enabled") for point in ("score", "multiPoint"))
+    fit = next((plugin for plugin in (*scoring, *everywhere) if plugin.get("name") == "NodeResourcesFit"), None)
+    if fit is None:
+        fit = {"name": "NodeResourcesFit"}
+        value["spec"] = put(value["spec"], ("plugins", "multiPoint", "enabled"), [*everywhere, fit])
+    fit["weight"] = max(fit.get("weight") or 0, _PACKING_WEIGHT)
 
 
 def _strategy(value: Object, text: str) -> Object:

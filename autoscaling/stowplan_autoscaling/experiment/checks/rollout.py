@@ -133,6 +133,11 @@ class Releases:
                 holdups[workload.described] = None if is_provided else holdup
         return holdups
 
+    def hangs_today(self, name: str) -> bool:
+        """Return whether a workload's rollout hangs on today's nodes, where no other rollout has made room for it."""
+        holdup = self.rehearse([name]).get(name)
+        return holdup is not None and holdup.hangs
+
 
 def rollout_findings(
     before: Releases,
@@ -170,6 +175,8 @@ def rollout_findings(
             continue
         was = earlier.get(name)
         is_new_hang = holdup.hangs and not (was and was.hangs)
+        if is_new_hang and not _starts_rollout(before, after, name) and before.hangs_today(name):
+            continue
         if sources := _sources_of_room(after.loaded, name, holdup):
             is_broken = any(source.code == "scale-up-fails" for source in sources)
             if is_new_hang or (holdup.hangs and is_broken and _starts_rollout(before, after, name)):

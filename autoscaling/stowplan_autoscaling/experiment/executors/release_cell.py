@@ -37,7 +37,7 @@ def run_releases(
     try:
         for number in range(_ROUNDS):
             # The share stays below 1, which would say that the run has ended.
-            cluster.release_all(number, lambda share: progress((len(rounds) + 0.9 * share) / _ROUNDS))
+            cluster.release_all(number, lambda share: progress((len(rounds) + 0.9 * share) / _ROUNDS), start.pending)
             rounds.append(cluster.settled())
     except StalledError as error:
         stalled, holdup = error.workload, error.holdup

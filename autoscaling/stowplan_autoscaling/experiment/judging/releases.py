@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from collections import Counter
-from collections.abc import Callable, Iterator, Sequence
+from collections.abc import Callable, Collection, Iterator, Sequence
 from dataclasses import dataclass
 from functools import cached_property
 from statistics import fmean, median
@@ -22,6 +22,7 @@ from stowplan_autoscaling.results.releases import (
     RELEASES,
     AfterReleases,
     Obstacle,
+    PendingWorkload,
     Reading,
     ReleasedState,
     ReleaseRun,
@@ -52,6 +53,8 @@ class Rehearsal:
     """Whether those pods request more CPU than the released ones."""
     before: Sequence[ReleaseRun] = ()
     after: Sequence[ReleaseRun] = ()
+    hanging_today: Collection[str] = ()
+    """The workloads that stall only with the profile, but whose rollouts hang on today's untouched cluster too."""
 
     @cached_property
     def effect(self) -> AfterReleases:
@@ -77,6 +80,10 @@ class Rehearsal:
             rises=tuple(map(rounded, rises)),
             is_clear=is_unanimous and abs(fmean(rises)) > half_a_node,
             freed_nodes=rounded(fmean(freed)) if min(freed) > 0 else 0.0,
+            pending=tuple(
+                PendingWorkload(workload=name, before=_placed(self.before, name), after=_placed(self.after, name))
+                for name in self.before[0].start.pending
+            ),
         )
 
     def beside_replay(
@@ -111,7 +118,7 @@ class Rehearsal:
         candidate = self.change.after.candidate
         if not self.after or any(run.stalled for run in self.before):
             return
-        if all(run.stalled for run in self.after):
+        if len(self._new_stalls) == len(self.after):
             first = self.after[0]
             cause = Constraint("unplaced", said=first.holdup or "its new pods do not become ready")
             yield failed_check(candidate, "rollout", first.stalled, cause, f"{first.stalled} cannot finish a rollout")
@@ -127,7 +134,7 @@ class Rehearsal:
     def side_effects(self, *, yields_to_replay: bool = False) -> Iterator[Ruling]:
         """Yield a price for occasional stalls, for lost redundancy, and for a cost that no other ruling states."""
         effect, candidate = self.effect, self.change.after.candidate
-        stalls = [run.stalled for run in self.after if run.stalled]
+        stalls = self._new_stalls
         if 0 < len(stalls) < len(self.after) and not any(run.stalled for run in self.before):
             title = f"a rollout of {stalls[0]} may not finish"
             why: tuple[str, ...] = (
@@ -159,6 +166,10 @@ class Rehearsal:
             amount = money(effect.rise, self.change.after.prices.currency)
             text = f"costs about {amount} a month ({share_of(effect.share or 0.0)}) more {ONCE_REPLACED}"
             yield Ruling(candidate=candidate, kind="price", text=text, check=RELEASES)
+
+    @property
+    def _new_stalls(self) -> list[str]:
+        return [run.stalled for run in self.after if run.stalled and run.stalled not in self.hanging_today]
 
     @property
     def _seeds(self) -> list[tuple[ReleaseRun, ReleaseRun]]:
@@ -206,3 +217,8 @@ def _state(runs: Sequence[ReleaseRun]) -> ReleasedState:
 
 def _pending(run: ReleaseRun, workload: str) -> int:
     return min(reading.pending.get(workload, 0) for reading in _read([run]))
+
+
+def _placed(runs: Sequence[ReleaseRun], workload: str) -> int:
+    """Return how many of the runs end with a node for all pods of a workload."""
+    return sum(workload not in run.rounds[-1].pending for run in runs)
