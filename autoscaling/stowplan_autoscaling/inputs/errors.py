@@ -53,6 +53,19 @@ class InputError(ValueError):
         return InputError(source, self.object, self.field, message)
 
 
+class ShortHistoryError(InputError):
+    """The history has less than `needed` seconds, as it has for a while after Prometheus was installed."""
+
+    def __init__(self, problem: str, needed: int, advice: str = "") -> None:
+        super().__init__("history", "", "", f"{problem}: {advice}" if advice else problem)
+        self.problem = problem
+        self.needed = needed
+
+    def naming(self, originals: Mapping[str, str]) -> InputError:
+        """Return this error, which names no file."""
+        return self
+
+
 def shown(value: object, limit: int = 60) -> str:
     """A value of a document as the reader wrote it, cut to `limit` characters."""
     match value:

@@ -16,7 +16,7 @@ from stowplan_autoscaling.experiment.executors.local import LocalExecutor
 from stowplan_autoscaling.experiment.executors.runner import Progress, Runner
 from stowplan_autoscaling.experiment.measuring import Measures
 from stowplan_autoscaling.experiment.plan import BACKTEST, plan_of
-from stowplan_autoscaling.inputs.errors import InputError
+from stowplan_autoscaling.inputs.errors import ShortHistoryError
 from stowplan_autoscaling.inputs.keys import Key
 from stowplan_autoscaling.loading.demand.timeline import as_recorded
 from stowplan_autoscaling.loading.load import LoadedSimulation, load_simulation, read_document
@@ -97,9 +97,10 @@ class Trials:
         self.peak = None if peak is None else plan_of(peak, third_party=third_party)
         self._peak_document = {} if peak is None else read_document(peak, Files(peak))
         length = self.today.spec.duration
-        if length < max(SHORTEST * 10**9, 10 * self.today.spec.sampling.period):
+        needed = max(SHORTEST * 10**9, 10 * self.today.spec.sampling.period)
+        if length < needed:
             message = f"{format_duration(length)} is too short to tune on: at least 30m and ten samples are needed"
-            raise InputError("history", "", "", message)
+            raise ShortHistoryError(message, needed // 10**9)
         self.split = length * 2 // 3 // (60 * 10**9) * 60
 
     def document_with(self, changes: Sequence[Change]) -> dict[str, Any]:

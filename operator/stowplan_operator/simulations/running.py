@@ -13,8 +13,8 @@ from stowplan_autoscaling.drills import DrillReport
 from stowplan_autoscaling.experiment import ComparisonReport, ExecutorError, Failures, Plan, WorkerLostError
 from stowplan_autoscaling.experiment.executors.executor import Silent
 from stowplan_autoscaling.experiment.executors.runner import Progress, RunFailedError
-from stowplan_autoscaling.fitting.quality.trust import ShortHistoryError
-from stowplan_autoscaling.inputs.errors import FieldError, InputError
+from stowplan_autoscaling.inputs.errors import FieldError, InputError, ShortHistoryError
+from stowplan_autoscaling.spec.values import parse_duration
 from stowplan_autoscaling.text.terms import resource_terms
 from stowplan_autoscaling.tuning.result import TuningReport
 from stowplan_operator.api.connection import ConnectionSettingsError
@@ -52,9 +52,9 @@ def run_request(request: Request, folder: Path, progress: Progress | None = None
     scenario = Scenario(request, folder, load_third_party())
     listener = _Following(request, scenario, progress)
     if scenario.is_review:
-        with _run_errors(scenario):
+        with _run_errors(request, scenario):
             return _review(request, scenario, listener, progress)
-    with _run_errors(scenario), answered(scenario.question(), listener) as answer:
+    with _run_errors(request, scenario), answered(scenario.question(), listener) as answer:
         if not answer.report.is_complete:
             raise RunError(RUN_FAILED, "not all runs were finished")
         undo = answer.report.review.undo if answer.report.review else None
@@ -115,13 +115,14 @@ class _Following(Listener):
 
 
 @contextmanager
-def _run_errors(scenario: Scenario) -> Iterator[None]:
+def _run_errors(request: Request, scenario: Scenario) -> Iterator[None]:
     """Turn the errors of a question into RunError."""
     try:
         yield
-    except ShortHistoryError as error:
-        raise RunError(PROMETHEUS_UNAVAILABLE, f"Prometheus has too little history so far: {error.problem}") from None
     except InputError as error:
+        if isinstance(error, ShortHistoryError) and _will_have_history(request, error.needed):
+            message = f"Prometheus has too little history so far: {error.problem}"
+            raise RunError(PROMETHEUS_UNAVAILABLE, message) from None
         raise RunError(INVALID, str(scenario.about_resource(error))) from None
     except (FieldError, ProfileError) as error:
         raise RunError(INVALID, str(error)) from None
@@ -138,6 +139,12 @@ def _run_errors(scenario: Scenario) -> Iterator[None]:
         raise RunError(RUN_FAILED, str(error)) from None
     except (ExecutorError, WorkerLostError) as error:
         raise RunError(EXECUTOR_UNAVAILABLE, str(error)) from None
+
+
+def _will_have_history(request: Request, seconds: int) -> bool:
+    """Return whether waiting can bring this much history. It cannot if spec.duration is shorter."""
+    duration = request.spec.get("duration")
+    return request.live is not None and (duration is None or parse_duration(duration) >= seconds * 10**9)
 
 
 def _with_patches(outcome: Outcome, results: str) -> Outcome:

@@ -23,10 +23,11 @@ def run(tmp_path, monkeypatch):
     live_sources, with_page = live.live_sources, running._with_page
     monkeypatch.setattr(live, "load_connection", lambda *_: None)
 
-    def run(spec, snapshot=None, trial=None, *, has_page=False, **fields):
+    def run(spec, snapshot=None, trial=None, *, has_page=False, prometheus_url="", **fields):
         monkeypatch.setattr(running, "_with_page", with_page if has_page else lambda outcome, *_: outcome)
         monkeypatch.setattr(live, "live_sources", lambda *given: replace(live_sources(*given), snapshot=str(snapshot)))
-        request = Request(name="x", spec=spec, seconds=0, memory=0, live=snapshot and Live(), trial=trial, **fields)
+        source = snapshot and Live(prometheus_url=prometheus_url)
+        request = Request(name="x", spec=spec, seconds=0, memory=0, live=source, trial=trial, **fields)
         try:
             outcome = running.run_request(request, tmp_path / "run")
         except RunError as error:

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Mapping, Sequence
+from collections.abc import Sequence
 from dataclasses import replace
 from typing import Final
 
@@ -12,7 +12,7 @@ from stowplan_autoscaling.fitting.history import History, Signal, held, on_grid
 from stowplan_autoscaling.fitting.output import Output, duration, timestamp
 from stowplan_autoscaling.fitting.snapshot import Owners, amount_of, containers_of, dig
 from stowplan_autoscaling.fitting.workloads import Workload
-from stowplan_autoscaling.inputs.errors import InputError
+from stowplan_autoscaling.inputs.errors import ShortHistoryError
 from stowplan_autoscaling.inputs.keys import Key
 from stowplan_autoscaling.text.terms import Term
 
@@ -23,18 +23,6 @@ _THROTTLED: Final = 0.25
 _AT_LIMIT: Final = 0.95
 _OFTEN: Final = 0.05
 """A state causes a warning if it holds for more than this share of the window."""
-
-
-class ShortHistoryError(InputError):
-    """The window has too little data, as it has for a few minutes after Prometheus was installed."""
-
-    def __init__(self, seconds: int) -> None:
-        self.problem = f"only {duration(seconds)} of the window have CPU data and {duration(SHORTEST)} are needed"
-        super().__init__("history", "", "", f"{self.problem}: check the window ({Term.WINDOW})")
-
-    def naming(self, originals: Mapping[str, str]) -> InputError:
-        """Return this error, which names no file."""
-        return self
 
 
 def trimmed(history: History, out: Output) -> History:
@@ -48,7 +36,8 @@ def trimmed(history: History, out: Output) -> History:
     else:
         start = end = history.start
     if end - start < SHORTEST:
-        raise ShortHistoryError(end - start)
+        message = f"only {duration(end - start)} of the window have CPU data and {duration(SHORTEST)} are needed"
+        raise ShortHistoryError(message, SHORTEST, f"check the window ({Term.WINDOW})")
     if (start, end) != (history.start, history.end):
         out.warn(
             f"history: there is data only from {timestamp(start)} to {timestamp(end)}, so the run covers "
