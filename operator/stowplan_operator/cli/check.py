@@ -15,7 +15,7 @@ from .options.settings import ClusterCommand, announce_settings
 @cluster_options
 @prometheus_options
 @click.option("--junit", metavar="FILE", help="Write the results as JUnit XML.")
-@click.option("--dry-run", is_flag=True, help="Check the file and try its queries; change nothing.")
+@click.option("--dry-run", is_flag=True, help="Check the file, its queries and its objects; change nothing.")
 @click.option("--keep", is_flag=True, help="Skip the cleanup, and leave what the test created.")
 @click.pass_context
 def check(ctx: click.Context, /, file: str, junit: str | None, dry_run: bool, keep: bool, **source: Any) -> None:
@@ -41,7 +41,7 @@ def check(ctx: click.Context, /, file: str, junit: str | None, dry_run: bool, ke
     Exit codes:
       0  every expectation held
       1  one did not, or the cluster or Prometheus failed
-      2  the file, a query or the arguments cannot be used; nothing was changed
+      2  the file, a query, an object of a dry run or the arguments cannot be used; nothing was changed
     """  # noqa: D301 - click looks for the character \b
     from stowplan_operator.planning import PrometheusSource
 
