@@ -88,9 +88,16 @@ def answer_of(
     """
     report = RealNames(report.rollouts).view(report)
     if is_about_cluster(report):
-        asked = asked or Asked(options, tune_options=options)
+        tune_options = asked.tune_options if asked else None
         return with_group_names(
-            cluster_answer(narrowed(report), asked, with_costs=with_costs, patches=patches, details=details),
+            cluster_answer(
+                narrowed(report),
+                options,
+                with_costs=with_costs,
+                patches=patches,
+                details=details,
+                tune_options=tune_options,
+            ),
             report.node_groups,
         )
     if is_about_manifests(report):

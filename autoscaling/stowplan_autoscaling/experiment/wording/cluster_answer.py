@@ -27,7 +27,6 @@ from .finding_order import CARDS, cluster_findings, is_small, without_risks_of_t
 from .jobs import job_sentence
 from .narrowing import selection_sentence
 from .nodes import node_table, pool_size_table, pool_table
-from .repeating import Asked
 from .transitions import present_cost
 
 __all__ = ["Patches", "cluster_answer", "cluster_findings", "is_about_cluster"]
@@ -47,13 +46,20 @@ def is_about_cluster(report: ComparisonReport) -> bool:
 
 def cluster_answer(
     report: ComparisonReport,
-    asked: Asked,
+    options: Sequence[str] = (),
     *,
     with_costs: bool = True,
     patches: Patches | None = None,
     details: bool = False,
+    tune_options: Sequence[str] | None = None,
 ) -> Answer:
-    """Return the answer. Each suggested command names the cluster as `asked` does."""
+    """Return the answer. `options` name the cluster and its history, and each suggested command repeats them.
+
+    A suggested `tune` gets `tune_options` instead, if they are given.
+    """
+    if tune_options is None:
+        # That command has --quick already.
+        tune_options = [option for option in options if option != "--quick"]
     ordered = without_risks_of_the_broken(cluster_findings(report))
     findings, broken = one_for_each_object(ordered), [found for found in ordered if is_urgent(found)]
     # While a workload is down, the money gets one line.
@@ -61,7 +67,7 @@ def cluster_answer(
     cost, other_cost, above_pools = _cost_sentences(report)
     money_sentences = [cost, selection_sentence(report)]
     problems = _finding_blocks(
-        report, findings, asked, patches or {}, is_whole=details or bool(report.only), is_brief=is_brief
+        report, findings, options, tune_options, patches or {}, is_whole=details or bool(report.only), is_brief=is_brief
     )
     money_table, pools, why = cost_tables.money_table(report), pool_table(report), cluster_explanations(report)
     pools = replace(pools, title=above_pools)
@@ -152,7 +158,8 @@ def _cost_sentences(report: ComparisonReport) -> _CostSentences:
 def _finding_blocks(
     report: ComparisonReport,
     findings: Sequence[Finding],
-    asked: Asked,
+    options: Sequence[str],
+    tune_options: Sequence[str],
     patches: Patches,
     *,
     is_whole: bool,
@@ -161,10 +168,10 @@ def _finding_blocks(
     """Return the findings that matter most as cards, and a line for each of the others."""
 
     def card(found: Finding) -> FindingCard:
-        shown = finding_card(found, edit_command(found, asked.options, patches), seeds=len(report.seeds))
+        shown = finding_card(found, edit_command(found, options, patches), seeds=len(report.seeds))
         if found.code == IDLE_REQUESTS:
             selection = [word for name in report.only for word in ("--only", name)]
-            return replace(shown, command=f"{shown.command} {shlex.join([*asked.tune_options, *selection])}".rstrip())
+            return replace(shown, command=f"{shown.command} {shlex.join([*tune_options, *selection])}".rstrip())
         return shown
 
     if not findings:

@@ -50,7 +50,7 @@ class Asked:
     patches: Mapping[str, WrittenPatches] = field(default_factory=dict)
     drill_options: Sequence[str] | None = None
     """These name the same cluster for `drill`, if `options` do not."""
-    tune_options: Sequence[str] = ()
+    tune_options: Sequence[str] | None = None
     """These name the same cluster for `tune`, which reads more history."""
 
     def command(self, *words: str) -> str:

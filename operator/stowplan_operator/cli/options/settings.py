@@ -121,7 +121,7 @@ def _read(path: Path) -> dict[str, Settings]:
     return {name: _settings(value, f"{path}: contexts.{name}", path.parent) for name, value in contexts.items()}
 
 
-def _mapping(value: object, place: str, keys: tuple[str, ...] = ()) -> dict[str, object]:
+def _mapping(value: object, place: str, keys: tuple[str, ...] = ()) -> dict[str, Any]:
     if value is None:
         return {}
     if not isinstance(value, dict):
