@@ -25,3 +25,5 @@ class Transition(ReportPart, frozen=True, kw_only=True):
     """By workload, the pods that were evicted from the nodes which the transition removes."""
     later_evictions: dict[str, int] = {}
     """The same for all other nodes. These evictions go on in the settled cluster."""
+    nodes_before: int = 0
+    """The nodes that the run begins with. Results of earlier releases have 0."""

@@ -33,14 +33,22 @@ class Bill(NullSink):
         self.samples: list[Sample] = []
         self.removed: dict[str, float] = {}
         self.drifted: set[str] = set()
+        self.added: dict[str, float] = {}
+        """When each new node of a stored run was requested."""
+        self.initial_nodes = 0
 
     @classmethod
     def read(cls, folder: str) -> Bill:
         """Return the bill of a stored run. Raises DamagedTableError."""
         bill = cls()
         bill.samples = [Sample(*map(number, row)) for row in read_rows(folder, "series/cluster.csv", *Sample._fields)]
-        for node, began, ended, end in read_rows(folder, "nodes.csv", "node", "began", "ended", "end"):
-            if began == INITIAL and ended:
+        rows = read_rows(folder, "nodes.csv", "node", "requested", "began", "ended", "end")
+        for node, requested, began, ended, end in rows:
+            if began != INITIAL:
+                bill.added[node] = float(requested)
+                continue
+            bill.initial_nodes += 1
+            if ended:
                 bill._remove(node, float(ended), end)
         return bill
 

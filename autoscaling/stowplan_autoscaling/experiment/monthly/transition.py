@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Callable, Sequence
-from math import ceil, isclose
+from math import ceil, inf, isclose
 from typing import TYPE_CHECKING, Final
 
 from stowplan_autoscaling.diff.restarts import outdated_nodes
@@ -76,7 +76,11 @@ class _Pricing:
     def leaving_nodes(self) -> set[str]:
         """Return the nodes that go once. Under a load that varies, nodes that are not outdated go again and again."""
         if self._is_steady and not self._was_interrupted:
-            return self._outdated | self._bill.removed.keys()
+            # A replacement can launch more nodes than the pods need, and the spare ones go once too.
+            removed = self._bill.removed
+            replaced_at = max((removed[name] for name in self._outdated if name in removed), default=-inf)
+            replacements = {name for name, seconds in self._bill.added.items() if seconds <= replaced_at}
+            return self._outdated | removed.keys() | replacements
         return self._outdated
 
     def _budgets(self) -> list[PoolBudgets]:
@@ -160,6 +164,7 @@ class _Pricing:
             cost=rounded(max(extra, 0.0) / _HOUR),
             hourly_before=rounded(before),
             hourly_after=rounded(mean("cost")),
+            nodes_before=self._bill.initial_nodes,
             nodes_after=rounded(mean("nodes")),
             capacity_ratio=rounded(mean("cpu_allocatable") / capacity) if capacity else 1.0,
             remaining_nodes=tuple(sorted(self._outdated - bill.removed.keys())),
