@@ -10,12 +10,14 @@ from stowplan_autoscaling.experiment.judging.outcomes import FOOTPRINT
 from stowplan_autoscaling.inputs.keys import Key
 from stowplan_autoscaling.loading.providers.charges import other_charges
 from stowplan_autoscaling.loading.queries.placeholders import placeholders_of
+from stowplan_autoscaling.prices.generic import SPOT_DISCOUNT
 from stowplan_autoscaling.results.coverage import SERIES_MISSING
 from stowplan_autoscaling.results.notes import Note, note
 from stowplan_autoscaling.spec.errors import some_of
 from stowplan_autoscaling.spec.measures import split_metric
 from stowplan_autoscaling.spec.node_pools import BootTime
 from stowplan_autoscaling.spec.timeline import LoseNode
+from stowplan_autoscaling.supply.pools import SPOT
 from stowplan_autoscaling.text.durations import seconds
 from stowplan_autoscaling.text.terms import Term, field_advice
 
@@ -27,13 +29,16 @@ if TYPE_CHECKING:
 _DAY: Final = 24 * 3600
 _FEWER: Final = 0.99
 _MORE: Final = 1.01
+_SAME_SPOT_SHARE: Final = 0.01
 
 
 def notes_of(plan: Plan, bands: Bands, of_changes: Sequence[Note], *, is_estimate: bool) -> tuple[Note, ...]:
     """Return the notes, the most consequential first. `is_estimate` says that a run paid an estimated price."""
     recording = plan.first.spec.recording
     of_input = [note("input-warning", text, is_decisive=True) for text in recording.notes] if recording else []
-    return *assumed_load_notes(plan.first), *of_changes, *of_input, *_general(plan, bands, is_estimate=is_estimate)
+    of_prices = _spot_discount(plan, bands) if is_estimate else ()
+    general = _general(plan, bands, is_estimate=is_estimate)
+    return *assumed_load_notes(plan.first), *of_prices, *of_changes, *of_input, *general
 
 
 def assumed_load_notes(loaded: LoadedSimulation) -> Iterator[Note]:
@@ -76,6 +81,24 @@ def _general(plan: Plan, bands: Bands, *, is_estimate: bool) -> Iterator[Note]:
     if placeholders:
         yield note(
             "placeholders", f"placeholder pods count neither as waiting nor as down: {some_of(sorted(placeholders))}"
+        )
+
+
+def _spot_discount(plan: Plan, bands: Bands) -> Iterator[Note]:
+    """Yield each assumed discount of spot nodes. It is decisive if the candidates differ in their share of spot."""
+    shares = {name: metrics["spotShare"].median if "spotShare" in metrics else 0.0 for name, metrics in bands.items()}
+    discounts = set()
+    for name, share in shares.items():
+        loaded = plan.loaded[name]
+        if share and any(capacity_type == SPOT for _, capacity_type, _ in loaded.estimated_prices):
+            given = loaded.spec.provider.spot.discount
+            discounts.add(SPOT_DISCOUNT if given is None else given)
+    for discount in sorted(discounts):
+        yield note(
+            "spot-discount",
+            f"spot nodes without a known price get an assumed discount of {discount * 100:g}%",
+            remedy=f"give your spot prices with {Term.PRICES}",
+            is_decisive=max(shares.values()) - min(shares.values()) > _SAME_SPOT_SHARE,
         )
 
 
