@@ -281,3 +281,9 @@ def test_a_peak_that_the_means_hide_is_not_cut_without_harm(after, kind):
 def test_a_higher_maximum_repairs_the_wait_for_capacity():
     before, after = capped(3500, (6, 6, 6), 6), capped(0, (9, 9, 9), 9)
     assert decided([before] * 2, [after] * 2, HPA_CHANGE, same_load={WEB}).repairs == {"capacityWait.shop/web"}
+
+
+@pytest.mark.parametrize(("costs", "unresolved"), [((90, 90), set()), ((85, 100), {"costPerMonth"})])
+def test_only_an_undecided_saving_is_unresolved_within_the_backtest_error(costs, unresolved):
+    before, after = [run({"costPerMonth": 100})] * 2, [run({"costPerMonth": cost}) for cost in costs]
+    assert decided(before, after, CLUSTER, cost_error=0.2).unresolved == unresolved
