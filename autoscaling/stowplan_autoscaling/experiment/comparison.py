@@ -38,6 +38,7 @@ CURVE_POINTS: Final = 120
 Better = Literal["lower", "higher", ""]
 Outcome = Literal["better", "worse", "no difference"]
 Doubt = Literal["", "backtest", "noise"]
+CostAgainst = Literal["control", "baseline", "neither"]
 OutcomeWord = Literal["No harm found", "Caution", "Harm", "Not evaluated"]
 CautionKind = Literal["side-effect", "poor-replay", "no-effect", "assumed-load"]
 CostDoubt = Literal["", "backtest", "small-saving", "noise", "few-seeds"]
@@ -225,14 +226,16 @@ class Control(ReportPart, frozen=True, kw_only=True):
     workloads: tuple[str, ...]
     nodes: int
     metrics: dict[str, Band]
-    """The metrics in which the change's differences are against this cluster, and not against the baseline."""
+    """The metrics in which the change's differences are against this cluster, unless `cost_against` overrules."""
     moves_cost: bool
-    """Whether its cost is among them, and clearly differs from the baseline's."""
+    """Whether its cost is among them, and differs from the baseline's clearly or by a part of the bill."""
     ended_findings: tuple[Finding, ...] = ()
     """The baseline's findings that the restarts alone end."""
     jobs: tuple[str, ...] = ()
     """The change's new Jobs, which run in this cluster too."""
     unused_commitment: float = 0.0
+    cost_against: CostAgainst = "control"
+    """With "neither", the change is cheaper than this cluster but not than the baseline, and its difference is zero."""
 
 
 class CandidateReport(ReportPart, frozen=True, kw_only=True):

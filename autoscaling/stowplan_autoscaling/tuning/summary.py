@@ -214,7 +214,10 @@ def _cost(search: Search, report: TuningReport, comparison: ComparisonReport) ->
     share = after.cost / before.cost - 1 if before.cost else None
     source = ""
     if cost is not None and control is not None and control.moves_cost:
-        share, source = cost.share, "a run with the same restarts"
+        if control.cost_against == "neither":
+            return Cost(doubt="the advice is cheaper than its restarts alone, but the bill does not fall")
+        share = cost.share
+        source = "a run with the same restarts" if control.cost_against == "control" else "the bill"
     shown = "" if share is None else f"runs show {percent(share)}"
     if doubt := _doubt_about_cost(search, comparison):
         return Cost(doubt=f"{doubt}. The {shown}" if shown else doubt)

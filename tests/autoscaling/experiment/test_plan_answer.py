@@ -90,7 +90,7 @@ def test_alternatives_share_one_table(planned):
     assert text.startswith("No harm found at web-11, the best alternative.")
     assert "Replicas and requests are those of shop/web." in text
     assert f"web-14 {WEB} replicas 12 -> 14" in text
-    for row in ("web-11 recommended 730 1 11 11", "today baseline 730 1 12 12", "web-14 no difference 730 1 14 14"):
+    for row in ("web-11 No harm found 730 1 11 11", "today baseline 730 1 12 12", "web-14 No harm found 730 1 14 14"):
         assert row in text
 
 

@@ -97,12 +97,15 @@ def test_the_cost_gate_excuses_the_node_of_a_rollout_but_not_higher_requests(tmp
     text, report = ask(tmp_path, full(), *cpu("1201m"), "--max-cost-increase=5%")
     assert stated(report) == 0
     assert "The bill would rise by 146 USD, as it would after any rollout of this workload." in text
-    _, report = ask(tmp_path, full(), *cpu("1296m"), "--max-cost-increase=5%", code=3)
-    assert 0.08 * 3 * NODE <= report.candidates[1].gated_rise <= 0.08 * 4 * NODE
+    text, report = ask(tmp_path, full(), *cpu("1296m"), "--max-cost-increase=5%", code=3)
+    assert [rise.monthly for rise in report.candidates[1].outcome.gated_rises] == [stated(report)] == [NODE]
+    assert prediction_of(report, "proposed").saving == -NODE
+    assert "lower maxSurge" in text
 
 
 def test_alternatives_with_the_same_restarts_share_a_control(tmp_path):
-    _, report = ask(tmp_path, full(), *cpu("1201m,1202m"))
+    text, report = ask(tmp_path, full(), *cpu("1201m,1202m"))
+    assert f"1201m No harm found {4 * NODE:.0f} 4 " in text
     assert [candidate.outcome.cost.monthly for candidate in report.candidates[1:]] == [0, 0]
     assert len(list((tmp_path / "out/restarts/runs").iterdir())) == 1
 
@@ -133,6 +136,14 @@ def test_a_node_group_gets_a_control_for_replaced_nodes_but_not_for_removed_ones
     changed = report.candidates[1]
     assert (stated(report), changed.control.nodes) == (0, 4)
     assert changed.control.metrics["evictions"].median == changed.metrics["evictions"].median > 0
+
+
+def test_spare_replacement_nodes_evict_once(tmp_path):
+    cluster = grouped([("main", 4, 1, 20)], flags=None).deployment("web", 20).budget("web", maxUnavailable=1)
+    text, report = ask(tmp_path, cluster, "--set=nodegroup/main:instanceType=m5.2xlarge")
+    assert report.candidates[1].metrics["nodesEnded"].median > 4
+    assert not report.candidates[1].transition.later_evictions
+    assert "a month, estimated" in text
 
 
 def test_only_the_evictions_of_the_restarts_are_said_to_happen_once(tmp_path):

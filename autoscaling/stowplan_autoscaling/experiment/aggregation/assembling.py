@@ -123,6 +123,7 @@ def report_of(
     controls.keep_only_evictions({*priced, *unknown.workloads})
     profiles = ProfileCredit(plan, found, rehearsals or {}, controls)
     controls.keep_only_evictions(profiles.overruled)
+    controls.choose_references(prices)
     differences = _differences(plan, metrics, profiles.credited_runs, controls, own, defaults)
     review = review_of(whole, changed)
     if review is not None:

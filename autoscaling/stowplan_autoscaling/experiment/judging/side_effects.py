@@ -87,7 +87,7 @@ def _evictions_of_restarts(subject: Subject) -> SideEffectReport | None:
     # Evictions beyond those of the control or of the transition are not known to end.
     transition = subject.candidate.transition
     of_transition = sum(transition.evictions.values()) if transition else 0
-    of_restarts = subject.reference.metrics["evictions"].median - untouched.median
+    of_restarts = subject.restarted.metrics["evictions"].median - untouched.median
     amount = ceil(min(changed.median - untouched.median, max(of_restarts, of_transition)))
     if amount <= 0:
         return None

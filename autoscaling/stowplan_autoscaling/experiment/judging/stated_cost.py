@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Iterator, Sequence
-from math import floor, log10
+from math import floor, inf, log10
 from typing import Final
 
 from stowplan_autoscaling.experiment.comparison import (
@@ -23,6 +23,7 @@ from .subject import Subject
 _MONTHLY: Final = "costPerMonth"
 SAME_COST: Final = 0.02
 """Seeds agree on a difference in cost if their range is within this share of it."""
+_MOST_ROUNDING: Final = 0.1
 _PETTY_AMOUNT: Final = 2
 _PETTY_SHARE: Final = 0.001
 
@@ -39,7 +40,10 @@ def stated_cost(subject: Subject) -> StatedCost | None:
     doubt = doubt_of(report, cost) if cost.median else ""
     if not is_clear(candidate, cost) or is_negligible(cost) or not cost.median:
         return StatedCost(monthly=0.0, share=0.0, doubt=doubt)
-    monthly = supported(cost.median, cost_by_seed(report, candidate.name))
+    bill = subject.restart_costs.bill.median if subject.restart_costs else -inf
+    monthly = supported(
+        cost.median, cost_by_seed(report, candidate.name), least=bill if bill <= cost.median < 0 else -inf
+    )
     if releases is not None:
         # Its seeds differ by whole nodes, and one digit of their mean would contradict the table.
         monthly = float(f"{cost.median:.2g}")
@@ -102,7 +106,7 @@ def doubt_of(report: ComparisonReport, cost: Difference) -> CostDoubt:
 
 def is_clear(candidate: CandidateReport, cost: Difference) -> bool:
     """Return whether the seeds or the price of the requests show that the cost changes."""
-    return cost.outcome != "no difference" or _is_priced_rise(candidate, cost)
+    return cost.outcome != "no difference" or _is_priced_rise(candidate, cost) or _is_controlled_rise(candidate, cost)
 
 
 def is_negligible(cost: Difference) -> bool:
@@ -113,22 +117,32 @@ def is_negligible(cost: Difference) -> bool:
 def cost_by_seed(report: ComparisonReport, name: str) -> list[float]:
     """Return what a candidate adds to the monthly cost in each seed, or nothing if no verdict or gate reads that."""
     cost = next((found for found in report.differences if (found.candidate, found.metric) == (name, _MONTHLY)), None)
-    is_gated = any(candidate.name == name and candidate.gated_rise is not None for candidate in report.candidates)
-    if cost is None or (not is_gated and (cost.outcome == "no difference" or is_negligible(cost))):
+    if cost is None:
         return []
     subject = Subject(report, next(candidate for candidate in report.candidates if candidate.name == name))
+    is_read = cost.outcome != "no difference" or _is_controlled_rise(subject.candidate, cost)
+    if subject.candidate.gated_rise is None and (not is_read or is_negligible(cost)):
+        return []
     if (releases := deciding_releases(subject.candidate, cost)) is not None:
         return list(releases.rises) if releases.sets_cost else []
     pairs = zip(subject.reference.metrics[_MONTHLY].values, subject.candidate.metrics[_MONTHLY].values, strict=True)
     return [new - old for old, new in pairs if old is not None and new is not None]
 
 
-def supported(value: float, amounts: Sequence[float]) -> float:
-    """Return a value without the digits in which the seeds' `amounts` differ. Its first digit always stays."""
+def supported(value: float, amounts: Sequence[float], least: float = -inf) -> float:
+    """Return a value without the digits in which the seeds' `amounts` differ.
+
+    It moves by at most a tenth, and not below `least`: a saving of 596 is "about 590" if the bill falls by 596.
+    """
     spread = max(amounts, default=0.0) - min(amounts, default=0.0)
     if not value or spread <= SAME_COST * abs(value):
         return value
-    return round(value, -floor(log10(min(spread, abs(value)))))
+    places = -floor(log10(min(spread, abs(value))))
+    short = round(value, places)
+    if short < least or abs(short - value) > _MOST_ROUNDING * abs(value):
+        places = max(places, 1 - floor(log10(abs(value))))
+        short = round(value, places)
+    return short if short >= least else round(short + 10.0**-places, places)
 
 
 def deciding_releases(candidate: CandidateReport, cost: Difference | None) -> AfterReleases | None:
@@ -142,6 +156,12 @@ def deciding_releases(candidate: CandidateReport, cost: Difference | None) -> Af
 def _is_priced_rise(candidate: CandidateReport, cost: Difference) -> bool:
     """Return whether a candidate is known to cost more, however little that is of the cluster's cost."""
     return candidate.priced_by == "requests" and cost.median > 0 and not cost.is_noise
+
+
+def _is_controlled_rise(candidate: CandidateReport, cost: Difference) -> bool:
+    """Return whether every seed shows a rise that a control does not excuse."""
+    has_control = candidate.control is not None and _MONTHLY in candidate.control.metrics
+    return has_control and cost.worse == cost.seeds and not cost.is_noise and cost.median > cost.tolerance
 
 
 def _is_small_saving(report: ComparisonReport, cost: Difference) -> bool:

@@ -177,6 +177,16 @@ class Sample:
         return fmean(self.steps)
 
     @cached_property
+    def median(self) -> float:
+        """Return the median difference."""
+        return rounded(quantile(self.steps, 0.5))
+
+    @property
+    def may_be_real(self) -> bool:
+        """Return whether the difference is beyond both the tolerance and the noise."""
+        return weigh(self) in {Weight.REAL, Weight.UNDECIDED}
+
+    @cached_property
     def noise(self) -> float:
         """Return the largest difference between two runs of the baseline."""
         return max(self.before) - min(self.before)

@@ -15,6 +15,8 @@ from stowplan_autoscaling.inputs.keys import LONG_RUNNING, Key
 from stowplan_autoscaling.results.findings import chains, is_broken
 from stowplan_autoscaling.results.findings.symptom_code import SYMPTOM
 
+from .restart_costs import RestartCosts
+
 _POD_AUTOSCALERS: Final = ("HorizontalPodAutoscaler", "ScaledObject")
 OF_JOBS: Final = ("podsWaited", "meanWait", "longestWait", "podsKilled", "podsRetried")
 _SETTING_BEHIND: Final = {
@@ -131,9 +133,29 @@ class Subject:
         """Return the cluster without the change."""
         return next(candidate for candidate in self.report.candidates if candidate.is_baseline)
 
+    @property
+    def bill_overrules_control(self) -> bool:
+        """Return whether the cost is not read against the control, because that would contradict the bill."""
+        return self.candidate.control is not None and self.candidate.control.cost_against != "control"
+
     @cached_property
+    def restart_costs(self) -> RestartCosts | None:
+        """Return the parts of the monthly bill, or None unless the restarts move it."""
+        control = self.candidate.control
+        if control is None or not control.moves_cost or self.difference("costPerMonth") is None:
+            return None
+        sides = (side.metrics["costPerMonth"].values for side in (self.baseline, control, self.candidate))
+        finished = [costs for costs in zip(*sides, strict=True) if None not in costs]
+        return RestartCosts(*zip(*finished, strict=True))
+
+    @property
     def reference(self) -> CandidateReport:
-        """Return the baseline with the figures that the differences are against: the control's, where it has them."""
+        """Return the side that the cost and the nodes are read against."""
+        return self.baseline if self.bill_overrules_control else self.restarted
+
+    @cached_property
+    def restarted(self) -> CandidateReport:
+        """Return the baseline with the figures of the control, where that has them."""
         baseline, control = self.baseline, self.candidate.control
         if control is None:
             return baseline

@@ -14,6 +14,8 @@ from stowplan_autoscaling.results.allocation import UNALLOCATED, Share, split_bi
 from stowplan_autoscaling.text.blocks import Cell, Column, Table
 from stowplan_autoscaling.text.one_line import shortened
 
+from .parts import cost_title
+
 _GIB: Final = 2**30
 _SHARES: Final = 10
 _PAYERS: Final = 5
@@ -86,7 +88,7 @@ def money_table(report: ComparisonReport) -> Table:
         amounts["Used by pods"] = round(bill.total, places) - round(bill.idle, places)
     columns = [
         Column("Where the money goes", "name", longest=30),
-        Column(f"{report.currency} a month", "figure"),
+        Column(cost_title(report), "figure"),
         Column("", "figure"),
     ]
     rows = [
@@ -150,7 +152,8 @@ def fullness(report: ComparisonReport) -> str:
 
 def head(report: ComparisonReport, table: CostTable) -> list[str]:
     """Return the headings of `cells`."""
-    cost = [f"{report.currency}/month"] * bool(report.currency)
+    label = ", estimated" if report.is_estimate else ""
+    cost = [f"{report.currency}/month{label}"] if report.currency else []
     gpus = ["GPUs"] if table.has_gpus else []
     return [table.by, *cost, *gpus, "cores requested", "cores idle", "GiB requested", "GiB idle"]
 

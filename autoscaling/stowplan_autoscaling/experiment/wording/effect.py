@@ -143,6 +143,8 @@ def moves_to_spot(subject: Subject) -> bool:
 
 def mean_nodes(candidate: CandidateReport) -> float:
     """Return the mean number of nodes, after any transition."""
+    if "nodes.settled" in candidate.metrics:
+        return _median(candidate, "nodes.settled")
     return candidate.transition.nodes_after if candidate.transition else _median(candidate, "nodes.mean")
 
 

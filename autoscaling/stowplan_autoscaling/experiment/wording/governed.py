@@ -10,6 +10,7 @@ from stowplan_autoscaling.experiment.judging.subject import OF_JOBS, Subject
 from stowplan_autoscaling.inputs.keys import Key
 from stowplan_autoscaling.spec.measures import NOTABLE_WAIT
 
+from .effect import mean_nodes
 from .profiles import has_own_nodes
 
 _OF_CLUSTER: Final = {
@@ -29,7 +30,7 @@ def governed_outcome(subject: Subject) -> str:
     for metric, title in _OF_CLUSTER.items():
         # The line about the cost has the nodes of a change of workloads.
         if (governs_nodes or metric in OF_JOBS) and subject.has_moved(metric):
-            before, after = (amount(_value(side, metric), "") for side in (subject.reference, subject.candidate))
+            before, after = amount(_today(subject, metric), ""), amount(_value(subject.candidate, metric), "")
             if before != after:
                 return f"{title} would go from {before} to {after}."
     return ""
@@ -45,7 +46,15 @@ def _replicas(subject: Subject) -> str:
     return f"The mean replicas of {whose} would go from {before} to {after}." if before != after else ""
 
 
+def _today(subject: Subject, metric: str) -> float:
+    transition = subject.baseline.transition
+    # With a history, the run begins with the nodes of the past.
+    if metric == "nodes.mean" and transition and transition.nodes_before and subject.report.backtest is None:
+        return transition.nodes_before
+    return _value(subject.baseline, metric)
+
+
 def _value(candidate: CandidateReport, metric: str) -> float:
-    if metric == "nodes.mean" and candidate.transition:
-        return round(candidate.transition.nodes_after, 1)
+    if metric == "nodes.mean":
+        return round(mean_nodes(candidate), 1)
     return round(candidate.metrics[metric].median, 1)

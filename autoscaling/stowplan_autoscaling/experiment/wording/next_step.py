@@ -26,6 +26,7 @@ from .failed_gate import gate_step
 from .growth import multiplies_load
 from .payback import measured_saving
 from .repeating import Asked, GivenChange
+from .restarts import surge_advice
 from .small_changes import awaits_cost
 from .verdict import Outcome, Verdict, outcome_of, stated_change
 
@@ -65,12 +66,19 @@ def _step(report: ComparisonReport, verdict: Verdict, asked: Asked, correction: 
     if awaits_cost(report):
         return "let the whole replay finish, to learn the cost", ""
     if report.failed_gate is not None:
-        return gate_step(report, report.failed_gate), ""
+        step = gate_step(report, report.failed_gate)
+        return _with_surge_advice(step, best[0]) if best else step, ""
     if is_load:
         return "plan a higher load, to find the first limit", ""
     if not best:
         return "keep the cluster as it is, or plan other values", ""
-    return _to_apply(best[0], asked, is_alone=len(subjects) == 1)
+    step, command = _to_apply(best[0], asked, is_alone=len(subjects) == 1)
+    return _with_surge_advice(step, best[0]), command
+
+
+def _with_surge_advice(step: str, subject: Subject) -> str:
+    advice = surge_advice(subject)
+    return f"{step}. {advice}" if advice else step
 
 
 def _to_correct(correction: Correction | None, asked: Asked, *, is_load: bool) -> tuple[str, str]:

@@ -64,7 +64,8 @@ def pool_table(report: ComparisonReport) -> Table:
     has_prices = any(pool.monthly is not None for pool in pools)
     columns = [Column("Pool", "name", longest=30), Column("Nodes now", "figure"), Column("Could go", "figure")]
     if has_prices:
-        columns.append(Column(f"{report.currency} a month now".strip(), "figure"))
+        label = "estimated" if report.is_estimate else ""
+        columns.append(Column(f"{report.currency} a month now".strip(), "figure", label))
     columns.append(Column("CPU requested", "figure"))
     rows = []
     for pool in pools:
@@ -180,7 +181,7 @@ def node_table(report: ComparisonReport) -> Table:
         Column("type", "name"),
         Column("CPU", "figure", "requested"),
         Column("memory", "figure", "requested"),
-        Column("cost/month", "figure", report.currency),
+        Column("cost/month", "figure", f"{report.currency}, estimated" if report.is_estimate else report.currency),
         Column("state", "status"),
         Column("what keeps it"),
     ]

@@ -17,12 +17,13 @@ from stowplan_autoscaling.experiment.comparison import (
     Difference,
     MetricReport,
 )
-from stowplan_autoscaling.experiment.judging.candidate_outcome import POOR_BACKTEST, is_poor
+from stowplan_autoscaling.experiment.judging.candidate_outcome import POOR_BACKTEST, candidate_outcome, is_poor
 from stowplan_autoscaling.experiment.judging.outcomes import HARMS
 from stowplan_autoscaling.experiment.judging.stated_cost import (
     SAME_COST,
     cost_by_seed,
 )
+from stowplan_autoscaling.experiment.judging.subject import Subject
 from stowplan_autoscaling.inputs.frozen import LEAST_SHOWN
 from stowplan_autoscaling.inputs.keys import Key
 from stowplan_autoscaling.results.backtest import Backtest
@@ -56,7 +57,10 @@ _TONES: Final[Mapping[str, Tone]] = {
     "better": "good",
     "recommended": "good",
     "not evaluated": "doubtful",
-    "harm": "bad",
+    "No harm found": "good",
+    "Caution": "doubtful",
+    "Not evaluated": "doubtful",
+    "Harm": "bad",
     "worse": "bad",
     "misses a limit": "bad",
     "pods missing": "bad",
@@ -220,10 +224,17 @@ def _shown_metrics(report: ComparisonReport) -> list[MetricReport]:
     return [metrics[chosen[family]] for family in sorted(list(chosen)[:_COLUMNS], key=order.index)]
 
 
-def _column(metric: MetricReport, metrics: dict[str, MetricReport]) -> Column:
+def cost_title(report: ComparisonReport) -> str:
+    """Return the title of a table's monthly costs, which says if they are estimates."""
+    return f"{report.currency} a month{', estimated' if report.is_estimate else ''}"
+
+
+def _column(report: ComparisonReport, metric: MetricReport, metrics: dict[str, MetricReport]) -> Column:
     family, member = split_metric(metric.name)
     if family == MONTHLY:
-        return Column(f"{metric.unit} a month", "figure")
+        # The table of a user's own Simulation is wide, so `table_note` labels it.
+        label = "estimated" if report.is_estimate and report.review is not None else ""
+        return Column(f"{metric.unit} a month", "figure", label)
     title = _HEADINGS.get(family) or (metrics[family].title if family in metrics else metric.title)
     return Column(title.strip(), "figure", member)
 
@@ -243,7 +254,8 @@ def ranking_table(report: ComparisonReport, names: Sequence[str] = ()) -> Table:
             difference = differences.get((name, judged if metric.name == MONTHLY else metric.name))
             row.append(_figure(candidates[name], metric, difference))
         rows.append(row)
-    columns = [Column("candidate", "name"), Column("verdict", "status"), *(_column(each, metrics) for each in shown)]
+    columns = [Column("candidate", "name"), Column("verdict", "status")]
+    columns += [_column(report, metric, metrics) for metric in shown]
     baseline = next((place for place, row in enumerate(rows) if row[0].text == report.baseline), 0)
     return Table("", columns, rows, most=_ROWS, pinned=baseline)
 
@@ -251,10 +263,12 @@ def ranking_table(report: ComparisonReport, names: Sequence[str] = ()) -> Table:
 def _ranking(report: ComparisonReport) -> list[tuple[str, str]]:
     verdict = report.verdict
     if verdict.ranking:
-        # The headline about a change of a real cluster says "harm", so the row does too.
-        is_change = report.review is not None and not report.has_own_goals
-        harmful = {ruling.candidate for ruling in report.rulings if is_change and ruling.kind == "harm"}
-        return [(row.candidate, "harm" if row.candidate in harmful else row.status) for row in verdict.ranking]
+        words: dict[str, str] = {}
+        if report.review is not None and not report.has_own_goals:
+            # A change of a real cluster gets the word of its headline.
+            changes = (side for side in report.candidates if not side.is_baseline)
+            words = {side.name: candidate_outcome(Subject(report, side)).word for side in changes}
+        return [(row.candidate, words.get(row.candidate, row.status)) for row in verdict.ranking]
     # There is no ranking if an earlier version stored the report, or if nothing has run.
     names = sorted((each.name for each in report.candidates), key=lambda name: name != verdict.recommended)
     statuses = {verdict.recommended: "recommended", report.baseline: "baseline"}
@@ -270,12 +284,15 @@ def _figure(candidate: CandidateReport, metric: MetricReport, difference: Differ
         value = money(band.median, metric.unit).removesuffix(f" {metric.unit}")
     if difference is None or (difference.outcome == "no difference" and difference.backtest_error is None):
         return Cell(value)
+    moved, control = change(difference, metric.unit), candidate.control
+    if metric.name == MONTHLY and control is not None and control.moves_cost and control.cost_against == "control":
+        moved += " vs. one-time" if control.jobs else " vs. restart"
     if difference.backtest_error is not None:
-        return Cell(value, change=change(difference, metric.unit))
+        return Cell(value, change=moved)
     if abs(difference.median) <= difference.tolerance and metric.name != MONTHLY:
         seeds = max(difference.better, difference.worse)
         return Cell(value, _TONES[difference.outcome], f"in {seeds} of {difference.seeds} seeds")
-    return Cell(value, _TONES[difference.outcome], change(difference, metric.unit))
+    return Cell(value, _TONES[difference.outcome], moved)
 
 
 def table_note(report: ComparisonReport) -> str:

@@ -6,6 +6,8 @@ from collections.abc import Sequence
 from math import isclose
 from typing import Final, NamedTuple
 
+from msgspec.structs import replace
+
 from stowplan_autoscaling.experiment.amounts import counted, money, share_of
 from stowplan_autoscaling.experiment.comparison import CandidateReport, ComparisonReport, Difference
 from stowplan_autoscaling.experiment.judging.case import LEAST_SAVING
@@ -83,7 +85,12 @@ def payback_blocks(report: ComparisonReport, undo: UndoReport, rollback: Sequenc
 
 
 def _cost(report: ComparisonReport) -> Difference | None:
-    return next((found for found in report.differences if found.metric == parts.MONTHLY), None)
+    """Return what the rollback adds to the cost. The nodes that its rollout leaves behind are no saving."""
+    subject = Subject(report, report.candidates[-1])
+    cost, costs = subject.difference(parts.MONTHLY), subject.restart_costs
+    if cost is None or costs is None or not subject.bill_overrules_control:
+        return cost
+    return replace(cost, median=min(cost.median, max(costs.own.median, 0.0)))
 
 
 def _obstacle(report: ComparisonReport, without: CandidateReport, cost: Difference | None) -> str:
@@ -132,6 +139,9 @@ def _measured(report: ComparisonReport, cost: Difference) -> Payback:
     without = _with_change(report) + cost.median
     amount = f"{money(abs(cost.median), report.currency)} a month{_share(cost.median, without)}"
     effect = f"saves {amount}" if cost.median > 0 else f"costs {amount} more"
+    if not cost.median and Subject(report, report.candidates[-1]).bill_overrules_control:
+        text = "The runs cannot tell the change's effect on the cost from that of a rollout."
+        return Payback("NoClearEffect", Verdict([text], Cell("no difference")), 0.0)
     if not cost.median:
         verdict = Verdict(["The change makes no difference to the cost."], Cell("no difference"))
         return Payback("NoClearEffect", verdict, 0.0)

@@ -35,12 +35,12 @@ def has_own_nodes(candidate: CandidateReport) -> bool:
 
 
 def with_credited_cost(report: ComparisonReport, candidate: CandidateReport) -> CandidateReport:
-    """Return a candidate with the cost that a table of all candidates shows, in which the differences must add up."""
+    """Return a candidate with the cost that tables show. Where its nodes set the price, its runs give that."""
     if state := _after_releases(report, candidate):
         figures = {_MONTHLY: state.monthly_cost, "nodes.mean": state.nodes, "nodes.settled": state.nodes}
         bands = {name: replace(band, median=figures.get(name, band.median)) for name, band in candidate.metrics.items()}
         return replace(candidate, metrics=bands)
-    if has_own_nodes(candidate) and candidate.control is None:
+    if has_own_nodes(candidate) and candidate.priced_by == "nodes":
         return candidate
     baseline = next(side for side in report.candidates if side.is_baseline)
     for cost in report.differences:

@@ -25,7 +25,7 @@ from stowplan_autoscaling.text.clauses import capitalized
 from . import parts
 from .effect import mean_nodes
 from .predictions import in_words
-from .profiles import has_own_nodes
+from .profiles import has_own_nodes, with_credited_cost
 from .queues import QUEUE_COLUMNS, queue_cells, queue_table, workers_among
 
 _GIB: Final = 2**30
@@ -95,6 +95,7 @@ def _real_figures(subject: Subject, releases: AfterReleases | None) -> dict[str,
         monthly, nodes = hourly.get("cost", 0.0) * HOURS_PER_MONTH, hourly.get("nodeHours", 0.0)
     elif subject.baseline.transition is not None:
         monthly = subject.baseline.transition.hourly_before * HOURS_PER_MONTH
+        nodes = nodes or subject.baseline.transition.nodes_before
     elif releases and simulated:
         # Without a transition, the replay has kept today's nodes.
         monthly, nodes = simulated.median, mean_nodes(subject.baseline)
@@ -103,7 +104,7 @@ def _real_figures(subject: Subject, releases: AfterReleases | None) -> dict[str,
     without = releases.before.monthly_cost if releases and releases.before else simulated.median
     if abs(without - monthly) <= _FAR_OFF * monthly:
         return {}
-    return {_cost_title(report): _amount(monthly), "Nodes": _number(nodes) if nodes else ""}
+    return {parts.cost_title(report): _amount(monthly), "Nodes": _number(nodes) if nodes else ""}
 
 
 def _shows_control(candidate: CandidateReport) -> bool:
@@ -119,12 +120,8 @@ def _untouched_figures(subject: Subject) -> dict[str, str]:
         _EVICTIONS: _number(metrics["evictions"].median),
     }
     if parts.MONTHLY in metrics:
-        figures[_cost_title(subject.report)] = _amount(metrics[parts.MONTHLY].median)
+        figures[parts.cost_title(subject.report)] = _amount(metrics[parts.MONTHLY].median)
     return figures
-
-
-def _cost_title(report: ComparisonReport) -> str:
-    return f"{report.currency} a month{', estimated' if report.is_estimate else ''}"
 
 
 def _amount(monthly: float) -> str:
@@ -136,42 +133,42 @@ def _release_rows(report: ComparisonReport, releases: AfterReleases) -> list[_Ro
     before, after = releases.before, releases.after
     if before is None or after is None:
         return []
-    cost = _cost_title(report), _amount(before.monthly_cost), _amount(after.monthly_cost)
+    cost = parts.cost_title(report), _amount(before.monthly_cost), _amount(after.monthly_cost)
     return [cost, _side_by_side("Nodes", before.nodes, after.nodes)]
 
 
 def _cluster_rows(subject: Subject) -> list[_Row]:
     """Return the cost, and the nodes and evictions if they change."""
     report, changed = subject.report, subject.candidate
-    today = subject.reference if _shows_control(changed) else subject.baseline
+    today = subject.restarted if _shows_control(changed) else subject.baseline
     differences = {found.metric: found for found in report.differences if found.candidate == changed.name}
     cost = differences.get(parts.MONTHLY) or differences.get("nodeHours")
     has_gaps = bool(report.coverage and report.coverage.gaps_of(changed.name))
     # A change that the run leaves out has no effect on its cost.
     if cost is None or (has_gaps and not cost.median):
         return []
-    # The difference is paired by seed, and is what --max-cost-increase reads.
     before = today.metrics[cost.metric].median
-    after = before if is_negligible(cost) else before + cost.median
+    after = with_credited_cost(report, changed).metrics[cost.metric].median
+    if is_negligible(cost) and changed.control is None:
+        after = before
     if cost.metric == parts.MONTHLY:
-        rows = [(_cost_title(report), _amount(before), _amount(after))]
+        rows = [(parts.cost_title(report), _amount(before), _amount(after))]
     else:
         rows = [(_NODE_HOURS, _number(before), _number(after))]
     others: list[_Row] = []
     is_by_nodes = changed.priced_by == "nodes" and has_own_nodes(changed)
     if is_by_nodes and "nodes.mean" in today.metrics and "nodes.mean" in changed.metrics:
-        of_restarts = mean_nodes(subject.reference) - mean_nodes(today)
-        others.append(_side_by_side("Nodes", mean_nodes(today), mean_nodes(changed) - of_restarts))
+        others.append(_side_by_side("Nodes", mean_nodes(today), mean_nodes(changed)))
     # More evictions are a side effect, which has a line of its own.
     if subject.has_moved("evictions") and _evicts_fewer(subject):
         evictions = (side.metrics["evictions"].median for side in (today, changed))
         others.append(_side_by_side(_EVICTIONS, *evictions))
-    return [*rows, *(row for row in others if row[1] != row[2])]
+    return [*rows, *(row for row in others if row[1] != row[2] or _shows_control(changed))]
 
 
 def _evicts_fewer(subject: Subject) -> bool:
     """Return whether a change evicts fewer pods than both the untouched cluster and any control."""
-    least = min(side.metrics["evictions"].median for side in (subject.baseline, subject.reference))
+    least = min(side.metrics["evictions"].median for side in (subject.baseline, subject.restarted))
     return subject.candidate.metrics["evictions"].median < least
 
 
@@ -216,7 +213,7 @@ def _workload_tables(
     names = member_names(effect.workload for effect in effects)
     columns = [Column("Workload", "name", longest=40), *_SIZES]
     if report.currency and parts.MONTHLY not in candidate.unknown_metrics:
-        columns.append(Column(f"{report.currency} a month", "figure"))
+        columns.append(Column(parts.cost_title(report), "figure"))
     rows = [_row(names[effect.workload], [effect])[: len(columns)] for effect in effects]
     shown = rows[:_ROWS]
     if len(rows) > 1:
@@ -246,7 +243,8 @@ def alternative_blocks(report: ComparisonReport) -> list[Block]:
     has_transition = any(candidate.transition for candidate in report.candidates)
     table = parts.ranking_table(report, [parts.MONTHLY, "nodes.settled" if has_transition else "nodes.mean"])
     table = replace(table, title=_simulated(report, report.candidates))
-    columns = [Column("Alternative", "name"), *(Column(capitalized(one.title), one.kind) for one in table.columns[1:])]
+    columns = [Column("Alternative", "name")]
+    columns += [column._replace(title=capitalized(column.title)) for column in table.columns[1:]]
     # Only the first figure has room for its change.
     rows = [[*row[:3], *(Cell(cell.text) for cell in row[3:])] for row in table.rows]
     effects = {candidate.name: _selected(report, candidate) for candidate in report.candidates}

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Sequence
 from enum import Enum
+from math import inf
 from typing import Final, NamedTuple
 
 from stowplan_autoscaling.experiment.amounts import counted, money, share_of
@@ -36,7 +37,7 @@ from . import parts
 from .effect import no_effect_clause, untested_setting
 from .governed import governed_outcome
 from .predictions import check_prediction, failed_checks, measured_harms, prediction
-from .profiles import no_saving_sentences
+from .profiles import no_saving_sentences, with_credited_cost
 from .restarts import bill_sentences
 from .side_effects import side_effects
 from .sizes import requests_sentence
@@ -162,9 +163,14 @@ def _as_best(best: Subject, subjects: Sequence[Subject]) -> str:
     elif setting.endswith(f"={name}") and " " not in setting:
         name = setting
     cost = stated_change(best)
-    if cost < 0 and all(cost <= stated_change(subject) for subject in subjects):
+    if cost < 0 and all(_shown_cost(best) <= _shown_cost(subject) for subject in subjects if not subject.has_gaps):
         return f"{name}, which is cheapest"
     return f"{name}, the best alternative"
+
+
+def _shown_cost(subject: Subject) -> float:
+    cost = with_credited_cost(subject.report, subject.candidate).predicted(parts.MONTHLY)
+    return cost.median if cost else inf
 
 
 def stated_change(subject: Subject) -> float:
@@ -307,6 +313,9 @@ def _effect(subject: Subject) -> str:
         return of_cost
     news = governed_outcome(subject) or requests_sentence(report, candidate) or _gains(report, candidate)
     if cost is not None and bill_sentences(subject) and not (rebuilt and rebuilt.has_other_cost):
+        if subject.bill_overrules_control:
+            of_bill = "The bill does not clearly change." if cost.median else "No saving would reach the bill."
+            return f"{news} {of_bill}".strip()
         return f"{news} The change itself has no {'clear ' if cost.median else ''}effect on the cost.".strip()
     return f"{news} {_without_clear_change(cost, rebuilt)}".strip()
 

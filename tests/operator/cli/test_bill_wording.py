@@ -1,0 +1,47 @@
+"""What an answer says about the bill, on made-up costs of two seeds. The untouched cluster costs 700."""
+
+import pytest
+
+from stowplan_autoscaling.experiment.comparison import Control
+from stowplan_autoscaling.experiment.judging.statistics import band, paired
+from stowplan_autoscaling.experiment.judging.subject import Subject
+from stowplan_autoscaling.experiment.wording.parts import MONTHLY, ranking_table
+from stowplan_autoscaling.experiment.wording.payback import _cost
+from stowplan_autoscaling.experiment.wording.restarts import bill_sentences, surge_advice
+
+from .made_comparisons import candidate, comparison, metric
+
+
+def subject_of(restarted, changed, against):
+    sides = {"baseline": [700, 700], "control": restarted, "neither": changed}
+    control = Control(
+        workloads=("web",), nodes=0, metrics={MONTHLY: band(restarted)}, moves_cost=True, cost_against=against
+    )
+    today = candidate("today", metrics={MONTHLY: band(sides["baseline"])})
+    lean = candidate("lean", metrics={MONTHLY: band(changed)}, control=control)
+    cost = paired(
+        "lean", "today", MONTHLY, list(zip(changed, sides[against], strict=True)), better="lower", tolerance=7
+    )
+    return Subject(comparison(today, lean, differences=(cost,), metrics=(metric(MONTHLY, "USD"),)), lean)
+
+
+@pytest.mark.parametrize(("restarted", "words"), [([900, 900], "would rise by 200"), ([700, 900], "may rise by 100")])
+def test_only_a_decided_figure_of_the_control_is_a_fact(restarted, words):
+    text = bill_sentences(subject_of(restarted, [600, 600], "baseline"))
+    assert text.startswith("The bill would fall by 100 USD.")
+    assert words in text
+
+
+def test_only_a_rollout_that_leaves_nodes_gets_advice():
+    assert "maxSurge" in surge_advice(subject_of([900, 900], [800, 800], "neither"))
+    assert not surge_advice(subject_of([600, 600], [600, 600], "control"))
+
+
+def test_a_table_has_the_cost_of_the_runs():
+    table = ranking_table(subject_of([500, 500], [550, 550], "control").report, [MONTHLY])
+    assert [(row[2].text, row[2].change) for row in table.rows] == [("700", ""), ("550", "+10.0% vs. restart")]
+
+
+@pytest.mark.parametrize(("restarted", "saving"), [([800, 800], 100), ([900, 900], 0), ([1000, 1000], 0)])
+def test_the_surge_nodes_of_a_rollback_are_no_payback(restarted, saving):
+    assert _cost(subject_of(restarted, [900, 900], "baseline").report).median == saving
