@@ -22,6 +22,7 @@ from stowplan_autoscaling.results.report import ReportPart
 from stowplan_autoscaling.results.review import Review
 from stowplan_autoscaling.results.survey import PoolSize, SurveyedNode
 from stowplan_autoscaling.results.transition import Transition
+from stowplan_autoscaling.results.usual_peak import UsualPeak
 from stowplan_autoscaling.spec.selection import is_selected
 
 SCHEMA: Final = "stowplan.io/comparison/v1"
@@ -491,6 +492,8 @@ class ComparisonReport(ReportPart, frozen=True, kw_only=True):
     notes: tuple[Note, ...] = ()
     """The records that `assumptions` are made from. The decisive ones are the `premises`."""
     failed_gate: FailedGate | None = None
+    usual_peak: UsualPeak | None = None
+    """Set if the levels of two weeks were read. The rulings that they led to have the `check` "peak"."""
 
     def selects(self, name: str) -> bool:
         """Return whether the answer is about an object, such as "Deployment shop/web"."""

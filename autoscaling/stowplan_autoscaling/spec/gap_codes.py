@@ -55,6 +55,13 @@ GAP_CODES: Final[Mapping[str, GapCode]] = {
         part="change",
         bears_on="Always",
     ),
+    "peak-not-replayed": GapCode(
+        "A new maximum or memory limit is below the [usual peak](rules/verdicts.md#the-usual-peak) of a queue worker, "
+        "a Job, or a workload that scales on another metric than CPU",
+        remedy="replay that day ({END})",
+        bears_on="Always",
+        brief="a new limit is below a usual peak that was not replayed",
+    ),
     "rollout-not-rehearsed": GapCode(
         "The rehearsal of the next rollouts ended after a million failed scheduling attempts",
         remedy="add room for the Pending pods, or change fewer workloads at once",

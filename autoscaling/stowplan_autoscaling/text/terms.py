@@ -43,6 +43,7 @@ class Term(Enum):
     WINDOW = "--end, --history", "spec.duration"
     DURATION = "--end, --history", "spec.duration", "--end, --history, spec.duration"
     END = "--end", "`stowplan plan --end`"
+    NO_PEAK = "--no-peak", "spec.run.live.peak: false"
     SEEDS = "--seeds", "spec.seeds"
     CLUSTER_LABEL = "--cluster-label", "spec.run.live.clusterLabels"
     REQUEST_METRIC = "--request-metric", "`stowplan plan --request-metric`"

@@ -22,7 +22,7 @@ from stowplan_autoscaling.spec.gaps import new_gap
 from stowplan_autoscaling.spec.measures import family_of
 from stowplan_autoscaling.text.terms import Term
 
-from .choosing import Sharing, common_peak, own_peak
+from .choosing import Sharing, common_peak, own_peak, steepest_rise
 from .lending import Lending, PeakTimes
 from .levels import HOUR, STEP, Levels, read_levels, unpacked
 from .running import PeakRun, PeakRunner
@@ -74,6 +74,7 @@ class PeakCheck:
     def check_workloads(self, runner: PeakRunner) -> None:
         """Judge each changed workload at its own peak, and find out what the change shares with others."""
         own: dict[str, PeakTimes] = {}
+        rises: dict[str, PeakTimes] = {}
         for name, after in self._sides.items():
             for workload in self._edited[name]:
                 unreplayed = UnreplayedPeaks(self._levels, self._today, after, workload)
@@ -83,8 +84,11 @@ class PeakCheck:
                 is_stopped = workload in self._changes[name].stopped
                 if not is_stopped and (times := own_peak(self._levels, self._today, after, workload)):
                     own[workload] = times
-        if own:
-            self._run_alone(runner, own)
+                if not is_stopped and (rise := steepest_rise(self._levels, self._today, after, workload)):
+                    rises[workload] = PeakTimes(rise)
+        for peaks in (own, rises):
+            if peaks and not all(map(self._is_harmful, self._sides)):
+                self._run_alone(runner, peaks)
         for name in self._sides:
             if not self._is_harmful(name):
                 self._sharers += self._sharers_of(name)

@@ -15,7 +15,7 @@ from stowplan_autoscaling.experiment.small_run.room import SpareCapacity
 from stowplan_autoscaling.inputs.keys import REPLICATED, Key
 from stowplan_autoscaling.loading.queries.limits import limits_of
 
-from .lending import Lending, PeakTimes
+from .lending import LEAST_JUMP, Lending, PeakTimes
 from .levels import Levels, Peaks, unpacked
 
 if TYPE_CHECKING:
@@ -57,6 +57,20 @@ def own_peak(levels: Levels, today: Scaling, after: Scaling, workload: str) -> P
         if peaks.is_above_window or peaks.window <= limits.get(container, np.inf) < peaks.usual:
             return PeakTimes(peaks.usual_at, memory)
     return None
+
+
+def steepest_rise(levels: Levels, today: Scaling, after: Scaling, workload: str) -> int | None:
+    """Return when the load usually rises fastest, if a change lowers minReplicas and the window has no such rise.
+
+    A minimum matters when the load jumps, which can be hours before its peak.
+    """
+    old, new = today.bounds.get(workload), after.bounds.get(workload)
+    if old is None or new is None or new.least >= old.least or not today.lends_load(workload):
+        return None
+    cores = levels.total_cpu([workload])
+    earlier = np.append(cores[:2], cores[:-2])
+    rises = levels.peaks(np.where(cores > LEAST_JUMP * earlier, cores - earlier, 0.0))
+    return rises.usual_at if rises.is_above_window else None
 
 
 def lower_memory_limits(today: Scaling, after: Scaling, workload: str) -> dict[str, float]:

@@ -36,6 +36,9 @@ _FINE_SECONDS: Final = np.arange(0, LENGTH, 30, dtype=np.float64)
 _TIME_TO_GROW: Final = 10 * MINUTE
 """Before a run begins, the cluster gets this long and two starts of a node to reach the size of its first load."""
 _BELOW_LIMIT: Final = 0.99
+LEAST_JUMP: Final = 1.5
+_SUDDEN: Final = 0.9
+"""A rise by that factor is sudden if ten minutes have this share of the rise of the twenty minutes around them."""
 
 
 class PeakTimes(NamedTuple):
@@ -230,10 +233,22 @@ def _with_peak(worst: WorstContainer, peak: int, series: Series) -> WorstContain
 
 def _sloped(means: Floats) -> Series:
     """Return a load with these means in its steps. A steady rise becomes a slope, and a sudden one stays sudden."""
+    means = _with_jumps(means)
     before, after = np.diff(means, prepend=means[0]), np.diff(means, append=means[-1])
     rise = np.where(before * after > 0, np.sign(after) * np.minimum(np.abs(before), np.abs(after)), 0.0)
     seconds = np.column_stack([_SECONDS, _SECONDS + STEP - 1]).ravel()
     return _series(seconds, np.column_stack([means - rise / 2, means + rise / 2]).ravel(), interpolate=True)
+
+
+def _with_jumps(means: Floats) -> Floats:
+    """Move each sudden rise to the nearest boundary of a step. The mean of its own step makes it look gradual."""
+    result = means.copy()
+    for step in range(2, len(means) - 2):
+        low, mean, high = result[step - 1 : step + 2]
+        is_sudden = high - low >= _SUDDEN * (means[step + 2] - means[step - 2])
+        if low < mean < high and high > LEAST_JUMP * low and is_sudden:
+            result[step] = low if mean - low < high - mean else high
+    return result
 
 
 def _series(seconds: Floats, values: Floats, *, interpolate: bool = False) -> Series:

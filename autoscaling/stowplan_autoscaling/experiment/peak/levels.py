@@ -25,8 +25,6 @@ WEEK: Final = 7 * DAY
 TWO_WEEKS: Final = 2 * WEEK
 CLEARLY_MORE: Final = 1.1
 """A peak is replayed if it is above this multiple of the window's."""
-_SAME_EVENT: Final = 6 * HOUR
-"""A load test that runs across the boundary of two days must not count for both."""
 
 
 class Peaks(NamedTuple):
@@ -88,7 +86,11 @@ class Levels(msgspec.Struct, kw_only=True):
         times, values = self.times, np.nan_to_num(level)
         days = (times - times[0]) // DAY
         top = _last_highest(values)
-        is_other_day = (days != days[top]) & (np.abs(times - times[top]) > _SAME_EVENT)
+        # The highest day is centred on its peak, or a load test across the end of a day would count twice.
+        is_near_top = (values * CLEARLY_MORE >= values[top]) & (np.abs(times - times[top]) < DAY)
+        plateau = np.cumsum(~is_near_top)
+        middle = times[is_near_top & (plateau == plateau[top])].mean()
+        is_other_day = np.abs(times - middle) > DAY / 2
         second = _last_highest(np.where(is_other_day, values, -1.0))
         recent = _last_highest(np.where(times >= times[0] + WEEK, values, -1.0))
         usual = recent if values[recent] <= values[second] else second

@@ -20,10 +20,11 @@ def replayed_sentences(report: ComparisonReport) -> str:
         return f"{window} No higher usual peak was found to replay."
     own = [replayed for replayed in peak.replayed if replayed.workload]
     places = [f"the cluster ({day_and_time(replayed.at)})" for replayed in peak.replayed if not replayed.workload]
-    if len(own) == 1:
+    count = len({replayed.workload for replayed in own})
+    if count == 1:
         places.insert(0, f"{Key.parse(own[0].workload).path} ({day_and_time(own[0].at)})")
     elif own:
-        places.insert(0, f"each of {counted(len(own), 'workload')}")
+        places.insert(0, f"each of {counted(count, 'workload')}")
     return f"{window} Harm was also judged at the usual peak of {', and of '.join(places)}."
 
 
