@@ -11,10 +11,13 @@ from stowplan_autoscaling.ecosystem.real_names import RealNames
 from stowplan_autoscaling.experiment.amounts import counted
 from stowplan_autoscaling.experiment.judging.fault_rules import SEVERITY
 from stowplan_autoscaling.experiment.wording.harm_cards import gap_card
+from stowplan_autoscaling.kernel import SECOND
+from stowplan_autoscaling.results.usual_peak import day_and_time
 from stowplan_autoscaling.spec.option_terms import WRITTEN_NAME
 from stowplan_autoscaling.text.blocks import Answer, Block, Cell, Column, FindingList, Listing, Paragraph, Table, Tone
 from stowplan_autoscaling.text.clauses import sentence
 from stowplan_autoscaling.text.durations import seconds
+from stowplan_scheduler.timestamps import parse_time
 
 from .cards import harm_cards, small_findings
 from .headline import headline
@@ -44,6 +47,7 @@ def answer_of(report: DrillReport, asked: Asked | None = None) -> Answer:
         Paragraph(headline(report), "headline", badge=Cell(worst, _TONES.get(worst, ""))),
         Paragraph(_OTHER_CLUSTER if asked and asked.is_own_example else "", "note"),
         *_tables(report),
+        Paragraph(_peak_sentence(report), is_apart=True),
         FindingList(cards, most=_CARDS),
         FindingList(list(gaps.values()), title="Not evaluated", most=_CARDS),
         Listing("Smaller findings", small_findings(report), most=3),
@@ -55,6 +59,12 @@ def answer_of(report: DrillReport, asked: Asked | None = None) -> Answer:
         next_step(report, asked) if asked else Paragraph(""),
     ]
     return Answer("drills" if report.name == WRITTEN_NAME else f"drills of {report.name}", blocks, lines=_LINES)
+
+
+def _peak_sentence(report: DrillReport) -> str:
+    if not report.is_usual_peak:
+        return ""
+    return f"The load is the usual peak, as on {day_and_time(parse_time(report.start) // SECOND)}."
 
 
 def _assumptions(report: DrillReport) -> list[str]:

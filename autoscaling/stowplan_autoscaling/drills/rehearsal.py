@@ -13,6 +13,8 @@ from stowplan_autoscaling.edits.origins import Origins, rollouts_of
 from stowplan_autoscaling.experiment.confidence.assumptions import assumed_load_notes
 from stowplan_autoscaling.experiment.confidence.coverage import report_of
 from stowplan_autoscaling.experiment.judging.fault_rules import SEVERITY
+from stowplan_autoscaling.experiment.peak.checking import absence_note
+from stowplan_autoscaling.experiment.peak.levels import read_levels
 from stowplan_autoscaling.inputs.errors import InputError, shown
 from stowplan_autoscaling.inputs.keys import Key
 from stowplan_autoscaling.kernel import SECOND
@@ -36,6 +38,7 @@ from .result import DRAIN, DrillReport, DrillResult, before_of, worsened
 from .runs import Outcome, Runs, StoppedError, Trial
 from .scale_down import SCALE_DOWN_FOR, has_node_autoscaler, holds_less, plainly_frees_nodes
 from .settings import Settings
+from .usual_peak import document_at_peak, lending_for_drills
 
 _CHEAPEST_FIRST: Final = ("node", "spot", "zone", "traffic", "upgrade")
 
@@ -80,11 +83,28 @@ class Rehearsal:
         for name in settings.nodes:
             if name not in nodes:
                 raise InputError("--node", "", "", f"the cluster has no node {shown(name)}{near(name, nodes)}")
-        self._second = busiest_second(self.first)
         self._worst: dict[tuple[str, str], _Worst] = {}
         self._unfinished = {(name, kind) for name in self._judged for kind in settings.kinds}
         self._notes: list[Note] = []
         self._show: Callable[[str], None] = lambda _: None
+        self._second = busiest_second(self.first)
+        self._is_usual_peak = False
+        if settings.seeks_peak:
+            self._move_to_usual_peak()
+
+    def _move_to_usual_peak(self) -> None:
+        """Give all candidates the load of the cluster's usual peak, if the window lacks it."""
+        levels = read_levels(self.first)
+        if levels is None:
+            return
+        if levels.absence:
+            self._notes.append(absence_note(levels))
+        elif (lending := lending_for_drills(levels, self.first)) is not None:
+            self._loaded = {name: lending.lent(loaded) for name, loaded in self._loaded.items()}
+            self.first, self._is_usual_peak = self._loaded[self._baseline], True
+            self._document = document_at_peak(self._document, self.first, lending, self._runs.results)
+            # At second 0, a drill would begin with the replicas of the snapshot.
+            self._second = max(busiest_second(self.first), 1)
 
     def _load(self, candidate: str) -> LoadedSimulation:
         return load_simulation(
@@ -254,6 +274,7 @@ class Rehearsal:
             name=first.name,
             start=format_time(first.spec.start + self._second * SECOND),
             is_peak=self._second > 0 or first.recording is not None,
+            is_usual_peak=self._is_usual_peak,
             currency=first.prices.currency if first.has_prices else "",
             drills=tuple(drills),
             baseline=tuple(baseline),

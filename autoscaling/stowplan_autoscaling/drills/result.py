@@ -143,6 +143,8 @@ class DrillReport(ReportPart, frozen=True, kw_only=True):
     name: str
     start: str
     is_peak: bool = False
+    is_usual_peak: bool = False
+    """Whether `start` is the usual peak of two weeks, and lies before the window."""
     currency: str = ""
     drills: tuple[DrillResult, ...] = ()
     baseline: tuple[DrillResult, ...] = ()

@@ -26,6 +26,8 @@ class Settings:
     max_unavailable: str = "0"
     seeds: int = 1
     tries_fixes: bool = True
+    seeks_peak: bool = True
+    """Whether the drills run at the usual peak of two weeks, if its levels lie beside the Simulation."""
     only: Sequence[str] = ()
     nodes: Sequence[str] = ()
     drains: bool = False

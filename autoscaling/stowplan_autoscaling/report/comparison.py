@@ -32,12 +32,13 @@ from . import (
     tuning,
     verdict,
     waiting,
+    weeks,
 )
 from .answer import html_of
 from .charts import Charts
 from .drills import drill_sections
 from .embedding import Documents
-from .markup import Markup
+from .markup import Markup, tag
 from .overview import before_and_after
 from .page import page
 from .runs import load_runs
@@ -71,6 +72,8 @@ def page_of(
     documents, charts = Documents(), Charts()
     picture = node_map.build(comparison, folder, runs)
     chart = None if comparison.nodes else before_and_after(comparison, documents)
+    if (two_weeks := weeks.build(comparison, charts)) is not None:
+        chart = tag("div", chart, two_weeks)
     sections = [
         ("verdict", "Verdict", verdict.build(comparison, None if advice else chart, picture)),
         ("costs", "Who costs what", costs.build(comparison, charts)),

@@ -10,7 +10,9 @@ from stowplan_autoscaling.experiment.comparison import ComparisonReport
 from stowplan_autoscaling.experiment.wording.answer import answer_of
 from stowplan_autoscaling.results.folder import replace_file
 
+from . import weeks
 from .answer import answer_section
+from .charts import Charts
 from .page import page
 
 if TYPE_CHECKING:
@@ -47,6 +49,10 @@ def render(
         from .first_answer import first_answer_page
 
         return first_answer_page(comparison, folder, advice, made)
+    charts = Charts()
+    if not comparison.seeds and (chart := weeks.build(comparison, charts)) is not None:
+        sections = [("verdict", "Verdict", answer_section("verdict", answer_of(comparison), chart=chart))]
+        return page("What would the change do?", "Decided without a replay of the window", sections, None, charts)
     if not comparison.seeds:
         sections = [("verdict", "Verdict", answer_section("verdict", answer_of(comparison)))]
         return page("What would the change do?", "Decided without a simulation", sections, None, made=made)

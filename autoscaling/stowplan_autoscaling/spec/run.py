@@ -33,6 +33,9 @@ class LiveSpec(Part):
     cluster_labels: Labels = option(
         {}, "Selects this cluster's series in a store that several clusters share.", max_length=16
     )
+    peak: bool = option(
+        True, "With a duration of 24h or more, also judge changes and drills at the usual peak of the last 14 days."
+    )
 
 
 class RunSpec(Part):

@@ -18,6 +18,7 @@ from .plan import (
     history_option,
     input_options,
     namespace_option,
+    no_peak_option,
     patch_option,
     set_option,
 )
@@ -70,6 +71,7 @@ def _ramp(ctx: click.Context, param: click.Parameter, value: str) -> int:
     "the cluster of plan --example.",
 )
 @history_option("The history in which to find the peak, from 5m to 31d. Default: 24h, or the window of a recording.")
+@no_peak_option
 @input_options
 @click.option(
     "--scheduler-for", multiple=True, metavar="NS[/NAME]", help="Workloads that a new scheduler profile in -f takes."

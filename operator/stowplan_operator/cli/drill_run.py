@@ -170,6 +170,7 @@ def _rehearsed(
         kinds=options["kinds"] or DRILLS,
         nodes=options["nodes"],
         drains=options["drains"],
+        seeks_peak=not options["no_peak"],
         tries_fixes=not options["no_confirm"],
         **{name: options[name] for name in ("factor", "ramp", "max_surge", "max_unavailable", "seeds", "only")},
     )

@@ -89,6 +89,10 @@ def history_option(text: str) -> Callable[[Command], Command]:
     return click.option("--history", default="24h", callback=history_seconds, metavar="TIME", help=text)
 
 
+no_peak_option = click.option(
+    "--no-peak", is_flag=True,
+    help="Judge only the replayed window. By default, a window of 24h or more also gets the usual peak of 14 days.",
+)  # fmt: skip
 namespace_option = click.option(
     "-n", "--namespace", metavar="NAME",
     help="Namespace of the changed objects that name none. Default: where the cluster has them.",
@@ -108,8 +112,8 @@ patch_option = click.option(
     help="Strategic merge patches: a file, a directory such as the patches of `stowplan tune`, or - for standard "
     "input; may be repeated.",
 )  # fmt: skip
-INPUT_NAMES = ["history", *(each.name or "" for each in input_options(click.Command("")).params)]
-EXCLUDED_BY_EXAMPLE = {*INPUT_NAMES, "migrate"} - {"prices", "catalog", "scheduler_config"}
+INPUT_NAMES = ["history", "no_peak", *(each.name or "" for each in input_options(click.Command("")).params)]
+EXCLUDED_BY_EXAMPLE = {*INPUT_NAMES, "migrate"} - {"no_peak", "prices", "catalog", "scheduler_config"}
 
 
 def _needs_example_change(options: dict[str, Any]) -> bool:
@@ -154,6 +158,7 @@ def _needs_example_change(options: dict[str, Any]) -> bool:
     help="The fast answer without a change: take costs and symptoms from the history, and simulate only some minutes "
     "of today's state. There is no backtest, and no finding about churn or outages.",
 )  # fmt: skip
+@no_peak_option
 @input_options
 @click.option(
     "--scheduler-for", multiple=True, metavar="NS[/NAME]",

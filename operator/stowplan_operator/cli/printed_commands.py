@@ -87,14 +87,20 @@ class PrintedCommands:
                 return ["--example", *beside]
             return ["--snapshot", str(example_directory() / RECORDING), *beside]
         if self._kept is not None and self._may_name_kept(self._kept, command):
-            return ["--snapshot", self._kept.path, *self._cluster_options(), *beside]
+            return [
+                "--snapshot",
+                self._kept.path,
+                *self._cluster_options(),
+                *beside,
+                *repeated_options(self._ctx, ["no_peak"]),
+            ]
         if command == "tune" and not is_same_command:
             return self._options_with_usage()
         return [*self._cluster_options(), *repeated_options(self._ctx, self._names)]
 
     def _options_with_usage(self) -> list[str]:
         """Return the sources for `tune`, which needs weeks of usage, whatever `plan` has read."""
-        names, params = self._names - {"history", "no_prometheus"}, self._ctx.params
+        names, params = self._names - {"history", "no_prometheus", "no_peak"}, self._ctx.params
         if self._given is not None and not self._given.has_usage:
             return [*self.kubectl_options(), *repeated_options(self._ctx, names - {"snapshot"})]
         words = [*self._cluster_options(), *repeated_options(self._ctx, names)]
@@ -105,7 +111,12 @@ class PrintedCommands:
 
     def _may_name_kept(self, recording: Recording, command: CommandName) -> bool:
         """Return whether the kept recording has all that the command would read from the live sources."""
-        return command != "tune" or recording.has_usage
+        from stowplan_autoscaling.experiment.peak.levels import DAY, TWO_WEEKS
+
+        if command == "tune":
+            return recording.has_usage
+        needs_levels = DAY <= recording.end - recording.start < TWO_WEEKS and not self._ctx.params["no_peak"]
+        return recording.has_levels or not needs_levels
 
     def _context_of(self, recording: Recording) -> str | None:
         """Return the one local context of the recorded server. --context settles it if there are none or several."""

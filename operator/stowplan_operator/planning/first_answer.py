@@ -11,6 +11,7 @@ from stowplan_autoscaling.edits.origins import rollouts_of
 from stowplan_autoscaling.experiment import ComparisonReport, LocalExecutor, Plan
 from stowplan_autoscaling.experiment.aggregation.recorded_peaks import rebuilt_at_recorded_peaks
 from stowplan_autoscaling.experiment.aggregation.reviewing import review_of, without_runs
+from stowplan_autoscaling.experiment.comparison import Rank
 from stowplan_autoscaling.experiment.confidence.coverage import changes_of
 from stowplan_autoscaling.experiment.executors.runner import Runner
 from stowplan_autoscaling.experiment.plan import FIRST_SEEDS
@@ -44,6 +45,19 @@ def rebuilt_harm(plan: Plan) -> ComparisonReport | None:
         return None
     compared = (rebuilt.rebuilt,) if rebuilt.rebuilt else ()
     return _answer_of(replace(review, findings=tuple(rebuilt.hanging), rebuilt=compared), plan, name)
+
+
+def peak_harm(plan: Plan) -> ComparisonReport | None:
+    """Return the answer about a single change that does harm at the usual peak."""
+    changed = changes_of(plan)
+    (name,) = changed
+    if (review := review_of(plan, changed)) is None:
+        return None
+    report = _answer_of(plan.peak.with_checks(review), plan, name)
+    harms = [ruling for ruling in plan.peak.rulings if ruling.blocks]
+    ranking = Rank(candidate=plan.baseline, status="baseline"), Rank(candidate=name, status="worse")
+    verdict = replace(report.verdict, ranking=ranking, lines=(*(harm.title for harm in harms), *report.verdict.lines))
+    return plan.peak.stated_in(replace(report, verdict=verdict, rulings=(*harms, *report.rulings)))
 
 
 def _answer_of(review: Review, plan: Plan, candidate: str) -> ComparisonReport:

@@ -18,6 +18,7 @@ from .proposal.change import ProposedChange
 
 if TYPE_CHECKING:
     from stowplan_autoscaling.experiment import ComparisonReport, Executor, Plan
+    from stowplan_autoscaling.experiment.peak_findings import PeakFindings
 
     from .question import Listener, Question
     from .steps import Steps
@@ -60,6 +61,8 @@ class Inquiry:
         """The answer of the review, if the replay only adds its figures."""
         self.proven_harm: ComparisonReport | None = None
         """The answer of a check that found harm, if the question goes on."""
+        self.peak: PeakFindings | None = None
+        """What the usual peak has shown."""
         self.why_whole = ""
         """Why the latest stage was not enough."""
         self._has_written_patches = False
@@ -91,6 +94,8 @@ class Inquiry:
             return self.written
         question, steps = self.question, self.steps
         assert steps is not None
+        if self.decided is None or question.drills is not None:
+            steps.wanted_levels = "load" if question.replays else "nodes"
         with self.listener.reading() as report:
             prepared = steps.write_whole(
                 report, keeps_placement=question.drills is not None, keeps_recording=question.keeps_recording
@@ -128,6 +133,7 @@ class Inquiry:
     def _narrow_plan(self) -> EarlyPlan | None:
         if self.steps is None or not self.question.quick or self.question.drills is not None:
             return None
+        self.steps.wanted_levels = "load"
         with self.listener.reading() as report:
             narrow = self.steps.write_narrow(report)
         if narrow is None:
@@ -144,6 +150,10 @@ class Inquiry:
         from stowplan_autoscaling.experiment import LocalExecutor
 
         return LocalExecutor(None) if self.question.executor is None else self.question.executor()
+
+    def with_peak(self, plan: Plan) -> Plan:
+        """Return a plan whose answer includes what the usual peak has shown."""
+        return plan if self.peak is None else replace(plan, peak=self.peak)
 
     def write_patches(self) -> None:
         """Write the patches once. Call it after the loader, so that a refused change leaves the earlier ones alone."""

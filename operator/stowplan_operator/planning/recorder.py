@@ -8,6 +8,7 @@ from pathlib import Path
 from typing import Final
 
 from stowplan_autoscaling.fitting import History
+from stowplan_autoscaling.fitting.levels import Weeks
 from stowplan_autoscaling.fitting.lookback.reducing import with_long_owners
 from stowplan_autoscaling.fitting.output import Output, duration
 from stowplan_autoscaling.fitting.pod_names import with_owners
@@ -43,6 +44,7 @@ def record(inputs: Inputs, lookback: int | None = None, report: Report = silent)
     # A history that no command would accept must not replace the last good recording.
     check_one_cluster(cluster.objects, latest, Output())
     trimmed(latest, Output())
+    weeks = sources.read_weeks(latest, report) or Weeks(None)
     days = sources.read_days(lookback, picks=length == DAY)
     histories = {sources.end: latest}
     for end in (days.typical, days.peak):
@@ -60,10 +62,14 @@ def record(inputs: Inputs, lookback: int | None = None, report: Report = silent)
         listing=cluster.listing,
         histories=[with_owners(cluster.objects, history) for history in histories.values()],
         usage=Usage(lookback=lookback, days=days, history=with_long_owners(cluster.objects, usage)),
+        levels=weeks.series and with_owners(cluster.objects, weeks.series),
+        levels_absence=weeks.absence,
     )
 
 
-def keep_recording(sources: Sources, cluster: Cluster, history: History, results: str) -> str:
+def keep_recording(
+    sources: Sources, cluster: Cluster, history: History, results: str, levels: History | None = None
+) -> str:
     """Write what `plan` has read into its results directory, and return the path. Raises OSError."""
     contents = Contents(
         taken=_taken(sources, cluster),
@@ -72,6 +78,7 @@ def keep_recording(sources: Sources, cluster: Cluster, history: History, results
         listing=cluster.listing,
         histories=[history],
         usage=None,
+        levels=levels,
     )
     path = Path(results, RECORDING_FILE)
     with replacing(path) as file:
@@ -85,6 +92,8 @@ def recorded_window(contents: Contents) -> tuple[History, list[str]]:
     covered = trimmed(latest, out)
     check_series(contents.objects, covered, out)
     warnings = [*contents.listing.warnings, *latest.warnings, *out.warnings]
+    if contents.levels_absence:
+        warnings.append(f"plans will not check the usual peak, because {contents.levels_absence}")
     usage = contents.usage
     if usage and usage.lookback > latest.end - latest.start and usage.days.first > latest.end - usage.lookback:
         length = duration(latest.end - usage.days.first)

@@ -74,6 +74,8 @@ def today(inquiry: Inquiry) -> StageResult | None:
     from stowplan_autoscaling.experiment.executors.runner import RunFailedError
     from stowplan_autoscaling.experiment.fixes.patches import write_fix_patches
 
+    from .peak import week_findings
+
     if inquiry.steps is None or inquiry.steps.has_change:
         return None
     written, plan, is_early = inquiry.whole(), inquiry.whole_plan, inquiry.question.replays
@@ -87,7 +89,7 @@ def today(inquiry: Inquiry) -> StageResult | None:
         if is_early:
             inquiry.write_patches()
             progress.step("describing the cluster", 0)
-        report = written.today.described(plan, progress)
+        report = written.today.described(replace(plan, peak=week_findings(plan)), progress)
         write_fix_patches(report, plan.first, inquiry.results)
         return StageResult(report, ends=not is_early)
     return None
@@ -102,6 +104,19 @@ def static_checks(inquiry: Inquiry) -> StageResult | None:
     with inquiry.listener.running(plan, inquiry.results) as progress:
         progress.step("checking the change", 0)
         return _of_harm(inquiry, static_harm(plan), needs_gate=False)
+
+
+def usual_peak(inquiry: Inquiry) -> StageResult | None:
+    """Judge a change at the usual peak of two weeks. Every later answer includes what this finds."""
+    from .first_answer import peak_harm
+    from .peak import peak_findings
+
+    if inquiry.decided is not None or inquiry.proven_harm is not None:
+        return None
+    inquiry.peak = peak_findings(inquiry)
+    if inquiry.peak is None or not inquiry.peak.has_harm or (plan := _plan_of_single_change(inquiry)) is None:
+        return None
+    return _of_harm(inquiry, peak_harm(plan), needs_gate=True)
 
 
 def rebuilt_cluster(inquiry: Inquiry) -> StageResult | None:
@@ -123,6 +138,7 @@ def small_run(inquiry: Inquiry) -> StageResult | None:
     if not _wants_early_answer(inquiry):
         return None
     (plan, namespaces), harm = inquiry.early_plan, inquiry.proven_harm
+    plan = inquiry.with_peak(plan)
     # Unless its answer is shown, no time goes into a small run that cannot be enough.
     needs_price = harm is not None or not inquiry.listener.shows_early_figures
     with inquiry.listener.running(plan, inquiry.results) as progress:
@@ -140,7 +156,7 @@ def replay(inquiry: Inquiry) -> StageResult:
     """Answer from runs of the whole cluster."""
     from stowplan_autoscaling.experiment.plan import MOST_SEEDS
 
-    question, plan = inquiry.question, inquiry.whole_plan
+    question, plan = inquiry.question, inquiry.with_peak(inquiry.whole_plan)
     inquiry.write_patches()
     report = _compared(inquiry, plan)
     needs_more_seeds = question.needs_more_seeds
@@ -159,6 +175,7 @@ STAGES: Final[tuple[Callable[[Inquiry], StageResult | None], ...]] = (
     review,
     today,
     static_checks,
+    usual_peak,
     rebuilt_cluster,
     small_run,
     replay,
@@ -177,7 +194,7 @@ def _wants_early_answer(inquiry: Inquiry) -> bool:
 def _plan_of_single_change(inquiry: Inquiry) -> Plan | None:
     if inquiry.question.drills is not None or not _wants_early_answer(inquiry):
         return None
-    plan = inquiry.early_plan.plan
+    plan = inquiry.with_peak(inquiry.early_plan.plan)
     return plan if len(plan.loaded) == 2 else None
 
 

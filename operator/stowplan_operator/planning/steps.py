@@ -8,7 +8,7 @@ from dataclasses import dataclass, replace
 from functools import cached_property
 from pathlib import Path
 from tempfile import TemporaryDirectory
-from typing import Final
+from typing import Final, Literal
 
 import msgspec
 
@@ -20,6 +20,7 @@ from stowplan_autoscaling.experiment.storage.directory import claimed
 from stowplan_autoscaling.fitting import Change, History, Settings, claim_directory, write_directory
 from stowplan_autoscaling.fitting.directory import HEADER, SIMULATION_FILE
 from stowplan_autoscaling.fitting.kept import KeptFit
+from stowplan_autoscaling.fitting.levels import Weeks
 from stowplan_autoscaling.fitting.simulation import CURRENT, PROPOSED
 from stowplan_autoscaling.fitting.snapshot import Object
 from stowplan_autoscaling.fitting.timeline.writing import templates_in
@@ -97,6 +98,7 @@ def prepared(
         steps = Steps(
             inputs, results, proposed, lock, seeds=seeds, third_party=plugins, report=report, all_rows=all_rows
         )
+        steps.wanted_levels = "load"
         written = steps.write(keeps_placement=keeps_placement)
         write_accepted_patches(proposed, written.source, written.originals, plugins)
         yield written
@@ -131,6 +133,9 @@ class Steps:
         self._proposed = proposed
         self._kept = KeptFit(results)
         self._is_narrow = False
+        self.wanted_levels: Literal["none", "nodes", "load"] = "none"
+        """What is read of the two weeks before the window. A caller may set it until the history is read."""
+        self._weeks: Weeks | None = None
         self._settings = Settings(
             source=inputs.snapshot or "the cluster",
             seeds=FIRST_SEEDS if seeds is None else seeds,
@@ -196,7 +201,9 @@ class Steps:
         if written.history is None or self.sources.recording is not None or not keeps_recording:
             return written
         self._report("writing the recording", 0, 0)
-        return replace(written, recording=keep_recording(self.sources, self._listed, written.history, self._results))
+        levels = self._weeks.series if self._weeks and self.wanted_levels == "load" else None
+        path = keep_recording(self.sources, self._listed, written.history, self._results, levels)
+        return replace(written, recording=path)
 
     def write(self, *, keeps_placement: bool = False) -> Prepared:
         """Read the history, and write the Simulation. The patches have to wait until its loader accepts the change."""
@@ -207,7 +214,9 @@ class Steps:
             self._early(f"so far: {cost}")
         history, kept = self._history, self._kept
         settings = replace(self._settings, notes=self._proposed.warnings, keeps_placement=keeps_placement)
-        files = fit_simulation(sources, cluster, history, change, settings, self._report, kept=kept)
+        files = fit_simulation(
+            sources, cluster, history, change, self._with_weeks(settings, history), self._report, kept=kept
+        )
         if self._early and kept.was_reused:
             self._early("reusing the load of this history")
         remove_answer(Path(self._results), settings.seeds if change else 0)
@@ -230,11 +239,19 @@ class Steps:
             return None
         settings = replace(self._settings, notes=self._proposed.warnings)
         history = replace(history, namespaces=namespaces)
-        files = fit_simulation(sources, cluster, history, change, settings, self._report)
+        files = fit_simulation(sources, cluster, history, change, self._with_weeks(settings, history), self._report)
         remove_answer(Path(self._results), settings.seeds)
         self._is_narrow = True
         folder = self._lock.enter_context(TemporaryDirectory(prefix="stowplan-"))
         return replace(self._written(folder, files, history, settings), namespaces=namespaces)
+
+    def _with_weeks(self, settings: Settings, history: History | None) -> Settings:
+        """Return the settings of a fit with the levels of a history's namespaces. A failed query is not repeated."""
+        if history is None or self.wanted_levels == "none":
+            return settings
+        if self._weeks is None or self._weeks.series is not None:
+            self._weeks = self.sources.read_weeks(history, self._report, with_load=self.wanted_levels == "load")
+        return replace(settings, weeks=self._weeks)
 
     def remove_simulation(self) -> None:
         """Remove the Simulation of an earlier question from the results, if a narrow one has answered this one."""

@@ -144,7 +144,8 @@ class Scenario:
                 spec.setdefault("seeds", _LIVE_SEEDS)
             # The patches of a review quote its answer, which must read as that of the command line.
             name = WRITTEN_NAME if self.is_review else request.name
-            return live_sources(name, spec, request.live, self._folder, plugins, gated, self._prices)
+            sources = live_sources(name, spec, request.live, self._folder, plugins, gated, self._prices)
+            return replace(sources, no_peak=at(request.spec, "run", "live").get("peak") is False)
         return WrittenSources(
             name=request.name,
             spec=spec,

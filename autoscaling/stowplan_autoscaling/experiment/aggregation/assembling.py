@@ -128,7 +128,8 @@ def report_of(
     review = review_of(whole, changed)
     if review is not None:
         review = profiles.with_harms(with_rollouts(review, whole, changed, controls.without_restarts(found)))
-        checked = [*rulings_of(review), *profiles.side_effects(), *checked]
+        review = plan.peak.with_checks(review)
+        checked = [*rulings_of(review), *plan.peak.rulings, *profiles.side_effects(), *checked]
     decisions = _decisions(
         plan, changed, profiles.credited_runs, differences, defaults, by_name, checked, backtest, prices, controls
     )
@@ -165,6 +166,7 @@ def report_of(
                 *unknown.gaps.get(name, ()),
                 *transition_gaps(plan.loaded[name], runs[name], runs[plan.baseline]),
                 *rehearsal_gaps(whole, name),
+                *plan.peak.gaps.get(name, ()),
             ]
             for name in changed
         }
@@ -234,7 +236,7 @@ def report_of(
         needs_more_seeds=any(each.needs_more_seeds for each in decisions.values()),
     )
     report = with_idle_requests(with_idle_rise(prices.stated_in(unknown.withheld_from(report)), whole))
-    return plan.small_run.stated_in(report) if plan.small_run else report
+    return plan.peak.stated_in(plan.small_run.stated_in(report) if plan.small_run else report)
 
 
 def _snapshot_monthly(plan: Plan, nodes: Sequence[SurveyedNode]) -> float | None:

@@ -24,6 +24,8 @@ def no_effect(subject: Subject) -> NoEffect | None:
     report, candidate = subject.report, subject.candidate
     if report.review is None:
         return None
+    if report.usual_peak is not None and candidate.name in report.usual_peak.candidates:
+        return None
     changes = [change for change in report.review.diff_of(candidate.name) if change.bearing == "capacity"]
     changed = {name for change in changes if change.action != "deleted" for name in change.workloads}
     running = {effect.workload for effect in candidate.workloads if effect.before.replicas or effect.after.replicas}

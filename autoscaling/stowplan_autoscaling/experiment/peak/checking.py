@@ -65,11 +65,13 @@ class PeakCheck:
         self._effective: set[str] = set()
         self._sharers: list[Collection[str]] = []
         """The groups of workloads at whose common peaks the whole cluster has to run."""
+        self._undecided: list[PeakRun] = []
+        """The runs of workloads alone that have to be repeated with their neighbours and pools."""
 
     @property
     def needs_cluster(self) -> bool:
         """Whether `check_cluster` has to follow `check_workloads`."""
-        return bool(self._sharers)
+        return bool(self._sharers or self._undecided)
 
     def check_workloads(self, runner: PeakRunner) -> None:
         """Judge each changed workload at its own peak, and find out what the change shares with others."""
@@ -86,6 +88,9 @@ class PeakCheck:
                     own[workload] = times
                 if not is_stopped and (rise := steepest_rise(self._levels, self._today, after, workload)):
                     rises[workload] = PeakTimes(rise)
+        rises = {
+            name: rise for name, rise in rises.items() if name not in own or abs(rise.cpu - own[name].cpu) > HOUR / 2
+        }
         for peaks in (own, rises):
             if peaks and not all(map(self._is_harmful, self._sides)):
                 self._run_alone(runner, peaks)
@@ -99,8 +104,8 @@ class PeakCheck:
         if levels.absence:
             self._found.notes.insert(0, absence_note(levels))
         today, peaks = Scaling(whole.first), list[int]()
-        for workloads in self._sharers:
-            peak = common_peak(levels, today, workloads)
+        of_changed = [common_peak(levels, today, run.workloads) or run.lending.peak for run in self._undecided]
+        for peak in (*of_changed, *(common_peak(levels, today, workloads) for workloads in self._sharers)):
             if peak is not None and all(abs(peak - other) >= HOUR for other in peaks):
                 peaks.append(peak)
         for peak in peaks:
@@ -128,17 +133,19 @@ class PeakCheck:
         report = runner.compared(run)
         if not runner.had_room(run):
             # Only the real pools and neighbours can tell what a Pending pod means.
-            self._sharers.append(run.workloads)
+            self._undecided.append(run)
             self._keep(runner, run, replace(report, rulings=tuple(filter(_is_about_memory, report.rulings))), own)
             return
         self._keep(runner, run, report, own)
         self._replayed += [ReplayedPeak(at=times.cpu, workload=workload) for workload, times in own.items()]
         passing = [name for name in self._sides if not self._is_harmful(name)]
         adds_pods = any(self._sides[name].is_autoscaled(workload) for name in passing for workload in own)
-        if adds_pods and self._plan.first.pools:
+        if any(runner.involves_neighbours(run, name, self._changes[name]) for name in passing):
+            self._undecided.append(run)
+        elif adds_pods and self._plan.first.pools:
             late = runner.compared(run.with_late_pods())
             if any(ruling.blocks and ruling.metric and ruling.candidate in passing for ruling in late.rulings):
-                self._sharers.append(run.workloads)
+                self._undecided.append(run)
 
     def _sharers_of(self, candidate: str) -> Iterator[Collection[str]]:
         """Yield the workloads under each quota, in each pool or on the nodes that a change bears on."""

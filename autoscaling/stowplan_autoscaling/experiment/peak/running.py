@@ -18,22 +18,24 @@ from stowplan_autoscaling.experiment.fixes.trials import with_tried_fixes
 from stowplan_autoscaling.experiment.judging.outcomes import outcome_goals
 from stowplan_autoscaling.experiment.measures.run_tables import read_rows
 from stowplan_autoscaling.experiment.peak_findings import PeakFindings
-from stowplan_autoscaling.experiment.pricing.placement import required_terms, size_of
+from stowplan_autoscaling.experiment.pricing.placement import Placement, required_terms, size_of
+from stowplan_autoscaling.experiment.pricing.recorded import RecordedCluster
 from stowplan_autoscaling.experiment.short_runs import ShortRuns
 from stowplan_autoscaling.experiment.small_run.cutting import cut_down, node_start, with_late_pods
+from stowplan_autoscaling.experiment.small_run.rules import RunRules, read_series
 from stowplan_autoscaling.loading.owners import at
 from stowplan_autoscaling.supply.pools import HOSTNAME_LABEL
 
+from .lending import LENGTH, Lending
 from .scaling import Scaling
 
 if TYPE_CHECKING:
+    from stowplan_autoscaling.diff.effects import Changes
     from stowplan_autoscaling.experiment.comparison import ComparisonReport
     from stowplan_autoscaling.experiment.executors.executor import Executor
     from stowplan_autoscaling.experiment.plan import Plan
     from stowplan_autoscaling.loading.load import LoadedSimulation
     from stowplan_autoscaling.loading.manifests import Manifest
-
-    from .lending import Lending
 
 PEAK_FOLDER: Final = "peak"
 _FEW_OBJECTS: Final = 300
@@ -131,9 +133,17 @@ class PeakRunner:
 
     def had_room(self, run: PeakRun) -> bool:
         """Return whether every pod of a finished run found a node at once."""
-        cells = (Cell(0, name, run.window.seeds[0]) for name in run.window.loaded)
-        attempts = (read_rows(folder_of(cell, self._root(run)), "attempts.csv", "result") for cell in cells)
+        attempts = (read_rows(self._first_folder(run, name), "attempts.csv", "result") for name in run.window.loaded)
         return all(("Unschedulable",) not in results for results in attempts)
+
+    def involves_neighbours(self, run: PeakRun, candidate: str, changes: Changes) -> bool:
+        """Return whether the rules of a small run leave the verdict of a finished run to the whole cluster."""
+        window = run.window
+        old, new = (
+            read_series(self._first_folder(run, name), LENGTH, run.workloads) for name in (window.baseline, candidate)
+        )
+        today, after = RecordedCluster(Placement(window.first)), Placement(window.loaded[candidate])
+        return any(RunRules(today, after, changes, old, new).objections_to_verdict(()))
 
     def with_tried_fixes(self, run: PeakRun, report: ComparisonReport) -> ComparisonReport:
         """Return a comparison whose fixes have run under the load of the peak itself."""
@@ -141,6 +151,9 @@ class PeakRunner:
         with TemporaryDirectory(prefix="stowplan-") as folder:
             runs = ShortRuns(at_peak.plan(), lambda: "", folder, self.stop, prepare=at_peak.side)
             return with_tried_fixes(report, runs, self.progress)
+
+    def _first_folder(self, run: PeakRun, candidate: str) -> str:
+        return folder_of(Cell(0, candidate, run.window.seeds[0]), self._root(run))
 
     def _root(self, run: PeakRun) -> str:
         return str(Path(self.results, PEAK_FOLDER, run.name))

@@ -31,7 +31,7 @@ from .verdict import COST_DOUBTS, Verdict, cost_of, is_open
 
 _BY_REQUESTS: Final = "The change is priced by its requests, and may add or remove no node."
 _SETTLES: Final = "The simulated autoscaler changes today's nodes even without this change."
-_BEHIND_HARM: Final = frozenset({"sidecars", "no-autoscaler", "assumed-load"})
+_BEHIND_HARM: Final = frozenset({"released-since-peak", "sidecars", "no-autoscaler", "assumed-load"})
 """These notes say why pods find no room or are too few, so an answer about harm shows them too."""
 _MOST: Final = 4
 _WIDE_RANGE: Final = 0.2

@@ -27,6 +27,7 @@ from .finding_order import CARDS, cluster_findings, is_small, without_risks_of_t
 from .jobs import job_sentence
 from .narrowing import selection_sentence
 from .nodes import node_table, pool_size_table, pool_table
+from .peaks import week_sentence
 from .transitions import present_cost
 
 __all__ = ["Patches", "cluster_answer", "cluster_findings", "is_about_cluster"]
@@ -77,12 +78,17 @@ def cluster_answer(
         headline = Paragraph(
             " ".join([*asked_sentences(report), broken_headline(broken)]), "headline", badge=Cell("broken", "bad")
         )
-        body = [*problems, Paragraph(" ".join(filter(None, money_sentences)), is_apart=True), money_table, why]
+        body = [
+            *problems,
+            Paragraph(" ".join(filter(None, [*money_sentences, week_sentence(report)])), is_apart=True),
+            money_table,
+            why,
+        ]
     else:
         is_fine = not report.only and not any(map(is_broken, findings))
         sentences = [*asked_sentences(report), "Nothing is broken." if is_fine else "", *money_sentences]
         headline = Paragraph(" ".join(filter(None, sentences)), "headline")
-        body = [money_table, why, *problems]
+        body = [Paragraph(week_sentence(report), is_apart=True), money_table, why, *problems]
     checked, further = _checked(report)
     fullness = "" if report.only else _fullness(report)
     further.append(other_cost)

@@ -125,6 +125,8 @@ def _led_by(
     if harms:
         first, *rest = harms
         more = [harm for harm in rest if harm.workload == first.workload and family_of(harm.metric) not in SHORTAGES]
+        # Each harm at a peak would repeat its day and time.
+        more = [harm for harm in more if harm.check != "peak"]
         title, also = prediction(report, first), [sentence(prediction(report, harm)) for harm in more[:1]]
         if title in told and (cause.title or not (also or cause.lines)):
             card = replace(_with_why(cause, [], also), amount="")

@@ -17,6 +17,8 @@ def heading(report: ComparisonReport) -> str:
     if not report.scope.is_replayed:
         return "so far: the answer without a replay follows. --no-replay would stop at it"
     source = "a small run" if report.seeds else "the checks"
+    if not report.seeds and report.usual_peak is not None:
+        source = "the usual peak"
     if report.scope.reason:
         return f"so far: the answer of {source} follows"
     return f"so far: the answer of {source} follows. --quick would stop at it"
