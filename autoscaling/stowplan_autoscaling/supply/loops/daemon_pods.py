@@ -47,11 +47,12 @@ class DaemonPods:
         if daemon_set is None or daemon_set.metadata.uid != uid:
             self._real.pop(uid, None)
             return
-        self._kernel.at(self._kernel.now + POLL, lambda: self._poll(key, uid))
+        self._kernel.at(self._kernel.now + POLL, lambda: self._poll(key, uid), periodic=True)
         newest = next(reversed(self._informers.group(uid).pods.values()), None)
         if newest is not None:
             spec = replace(newest.spec, node_name="", affinity=None)
             if spec != self._real.get(uid):
+                self._kernel.disturb()
                 self._real[uid] = spec
                 self._tell()
 
