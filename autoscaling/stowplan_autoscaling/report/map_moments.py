@@ -13,6 +13,7 @@ from stowplan_autoscaling.experiment.measures.run_maps import maps_of_run
 from stowplan_autoscaling.experiment.measures.run_tables import Floats, Held, number, read_rows
 from stowplan_autoscaling.experiment.measuring import read_measures
 from stowplan_autoscaling.experiment.wording.cost_tables import shown_candidate
+from stowplan_autoscaling.experiment.wording.parts import has_manifests_alone
 from stowplan_autoscaling.results.node_map import NodeMap, read_node_map
 from stowplan_autoscaling.results.records import TABLES, ClusterSample
 from stowplan_scheduler.timestamps import format_time, parse_time
@@ -65,7 +66,7 @@ def _of_runs(comparison: ComparisonReport, runs: dict[str, RunFolder]) -> list[M
         measure, what = ("cost", "cost") if comparison.currency else ("nodes", "number of nodes")
         apart = _column(folders[-1], measure).at(times) - _column(baseline, measure).at(times)
         if apart.any():
-            typical = _middle_of_largest(times, -np.abs(apart - apart.mean()).round(6))
+            typical = _typical_time(folders, times, apart)
             chosen = {"Typical": (typical, f"when the {what} differs about as much as on average"), **chosen}
     if pending.max() > 0:
         why = "when the change adds most Pending pods" if len(runs) > 1 else "when most pods are Pending"
@@ -77,6 +78,8 @@ def _of_runs(comparison: ComparisonReport, runs: dict[str, RunFolder]) -> list[M
     moments = []
     for index, (title, (time, why)) in enumerate(chosen.items()):
         clock = format_time(parse_time(comparison.start) + round(time) * 10**9)
+        if has_manifests_alone(comparison):
+            clock = f"minute {round(time / 60)}"
         when = f"Simulated at {clock}, {why} (seed {seeds}). {caveat}".rstrip()
         moments.append(Moment(title, when, {name: own[index] for name, own in maps.items()}))
     return moments
@@ -88,6 +91,16 @@ def _rebuilt_caveat(comparison: ComparisonReport, candidate: str) -> str:
     if rebuilt is None or rebuilt.is_replayed:
         return ""
     return "The maps do not show what changes only once pods and nodes are replaced."
+
+
+def _typical_time(folders: Sequence[str], times: Floats, apart: Floats) -> float:
+    """Return when the runs differ as on average, among the times with the fewest Pending pods and unready nodes."""
+    unrest = np.zeros(len(times))
+    for folder in folders:
+        pending, nodes, ready = (_column(folder, name).at(times) for name in ("pending", "nodes", "ready"))
+        unrest += pending + nodes - ready
+    at_rest = unrest == unrest.min()
+    return _middle_of_largest(times[at_rest], -np.abs(apart - apart.mean()).round(6)[at_rest])
 
 
 def _column(folder: str, name: str) -> Held:

@@ -7,8 +7,8 @@ from typing import Final
 import bokeh
 
 from stowplan_autoscaling.experiment.comparison import ComparisonReport
+from stowplan_autoscaling.experiment.wording.parts import period
 from stowplan_autoscaling.spec.values import format_duration
-from stowplan_autoscaling.text.durations import seconds
 
 from .amounts import listed
 from .markup import Child, Markup, chip, table, tag
@@ -30,7 +30,7 @@ def build(comparison: ComparisonReport) -> Markup:
     options = f"--seed {comparison.seeds[0]} --seeds {len(comparison.seeds)} --duration {duration}"
     facts: list[tuple[str, Child]] = [
         ("Simulation", comparison.name),
-        ("Simulated time", f"{seconds(comparison.duration)} from {comparison.start}"),
+        ("Simulated time", period(comparison)),
         ("Seeds", f"{listed([str(seed) for seed in comparison.seeds], 40)}: {same_draws}"),
         ("Stowplan", origin.version),
         ("Behaves as", f"Kubernetes {origin.kubernetes}"),
@@ -54,7 +54,7 @@ def build(comparison: ComparisonReport) -> Markup:
     return section(
         "origin",
         "How this was made",
-        "The same simulation, seeds and versions give byte-identical results, this page included.",
+        "The same simulation, seeds and versions give byte-identical results.",
         tag("dl", pairs),
         tag("details", tag("summary", f"All {len(rows):,} runs"), table(head, rows, label="Runs", numbers=False)),
     )

@@ -19,7 +19,7 @@ from .finding_order import CARDS
 def is_about_manifests(report: ComparisonReport) -> bool:
     """Return whether a report gives the price of manifests without a cluster, and has no change."""
     is_priced = len(report.candidates) == 1 and parts.MONTHLY in report.candidates[0].metrics
-    return is_priced and any(note.code == "manifests-alone" for note in report.notes)
+    return is_priced and parts.has_manifests_alone(report)
 
 
 def manifests_answer(report: ComparisonReport, options: Sequence[str], patches: Patches, *, with_costs: bool) -> Answer:

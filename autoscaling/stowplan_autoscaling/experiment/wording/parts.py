@@ -82,7 +82,18 @@ def incomplete(report: ComparisonReport) -> Paragraph:
 def heading(report: ComparisonReport) -> str:
     """Return a line that says what was run."""
     text = f"{counted(len(report.candidates), 'candidate')}, {counted(len(report.seeds), 'seed')}"
-    return f"{text}, {seconds(report.duration)} from {report.start}" + ", not complete" * (not report.is_complete)
+    return f"{text}, {period(report)}" + ", not complete" * (not report.is_complete)
+
+
+def has_manifests_alone(report: ComparisonReport) -> bool:
+    """Return whether a report is about manifests without a cluster."""
+    return any(found.code == "manifests-alone" for found in report.notes)
+
+
+def period(report: ComparisonReport) -> str:
+    """Return the simulated time with its start. The start of manifests without a cluster is arbitrary."""
+    length = seconds(report.duration)
+    return length if has_manifests_alone(report) else f"{length} from {report.start}"
 
 
 def backtest_sentence(backtest: Backtest | None) -> str:
