@@ -1,12 +1,17 @@
 """Workloads and a pool, without a cluster: their price, and a load that is assumed but proves nothing."""
 
 import json
+import re
+import shutil
 from pathlib import Path
 
 import pytest
 import yaml
 
+from stowplan_autoscaling.experiment import plan_of
+from stowplan_autoscaling.experiment.confidence.manifests import manifest_notes
 from stowplan_autoscaling.fitting import Settings, fit, read_objects
+from stowplan_operator.planning import Inputs, prepared
 from support.commands import invoke
 
 EXAMPLE = Path(__file__).parents[3] / "examples/manifests"
@@ -83,3 +88,68 @@ def test_a_scoring_that_gains_nothing_is_not_to_be_applied(tmp_path):
     answer = " ".join(plan(tmp_path, "--set", "scheduler/default:scoring=MostAllocated").stdout.split())
     assert "so replicas still spread" in answer
     assert "Next: keep the cluster as it is, unless" in answer
+
+
+@pytest.mark.parametrize(
+    ("fields", "is_assumed"),
+    [
+        ({}, True),
+        ({"status": {"replicas": 0}}, True),
+        ({"status": {"replicas": 6}}, False),
+        ({"metadata": {"name": "web", "uid": "1"}}, False),
+    ],
+)
+def test_a_pool_is_assumed_for_written_workloads_and_not_for_a_dump(tmp_path, fields, is_assumed):
+    file = tmp_path / "web.json"
+    file.write_text(json.dumps(read_objects(str(EXAMPLE / "workloads.yaml"))[0] | fields))
+    objects = Inputs(snapshot=str(file)).connect().read_cluster().objects
+    assert any(value["kind"] == "NodePool" for value in objects) == is_assumed
+
+
+def test_the_first_start_of_manifests_is_before_the_run():
+    files = fit(read_objects(str(EXAMPLE)), None, None, Settings())
+    assert yaml.safe_load(files["simulation.yaml"])["spec"]["settle"] == "5m"
+
+
+@pytest.mark.slow
+def test_a_copy_of_the_assumed_pool_gives_the_same_price_as_the_users_own(tmp_path):
+    app = shutil.copytree(EXAMPLE, tmp_path / "app", ignore=shutil.ignore_patterns("pool.yaml"))
+    command = "plan", "--snapshot", app, "--seeds=1", "-j1", "--results", tmp_path / "out"
+    assumed = invoke(*command).stdout
+    shutil.copy(tmp_path / "out/data/assumed-pool.yaml", app)
+    header = re.search(r"<header>.*?</header>", (tmp_path / "out/report.html").read_text(encoding="utf-8"))[0]
+    assert re.search(r"seed, [\w ]+\. Made on \d{4}-\d\d-\d\d by Stowplan \d", header)
+    own = invoke(*command, "--no-report").stdout
+    assert all(text.startswith("These manifests would cost an estimated 280 USD") for text in (assumed, own))
+    assert ["have no node pool" in text for text in (assumed, own)] == [True, False]
+
+
+@pytest.mark.slow
+def test_a_lost_zone_gets_a_soft_spread_where_karpenter_cannot_keep_a_hard_one(tmp_path):
+    result = invoke("drill", "zone", "--snapshot", EXAMPLE, "-j1", "--no-report", "--results", tmp_path, "-o", "json")
+    (fix,) = json.loads(result.stdout)["drills"][0]["fixes"]
+    assert fix["confirmed"]
+    assert "ScheduleAnyway" in fix["edits"][0]["value"]
+
+
+def test_missing_requests_and_an_unrendered_kustomization_are_named(tmp_path):
+    def codes():
+        with prepared(Inputs(snapshot=str(app)), str(tmp_path / "out")) as written:
+            return [note.code for note in manifest_notes(plan_of(written.source).first)]
+
+    app = shutil.copytree(EXAMPLE, tmp_path / "app")
+    assert codes() == []
+    (app / "kustomization.yaml").write_text("kind: Kustomization\nresources: [workloads.yaml]")
+    (app / "workloads.yaml").write_text((EXAMPLE / "workloads.yaml").read_text().replace("requests:", "#"))
+    assert codes() == ["not-rendered", "no-requests"]
+
+
+@pytest.mark.slow
+def test_a_report_that_cannot_be_written_leaves_the_exit_code_of_the_gate(tmp_path, monkeypatch):
+    def without_home(*_, **__):
+        raise RuntimeError("Could not determine home directory.")
+
+    monkeypatch.setattr("stowplan_autoscaling.report.write.render", without_home)
+    change = "--set=hpa/web:min=6", "--max-cost-increase=10%"
+    result = invoke("plan", "--snapshot", EXAMPLE, *change, "--seeds=1", "-j1", "--results", tmp_path, code=3)
+    assert "the report could not be written: Could not determine home" in result.stderr

@@ -21,6 +21,8 @@ from stowplan_autoscaling.supply.pools import SPOT
 from stowplan_autoscaling.text.durations import seconds
 from stowplan_autoscaling.text.terms import Term, field_advice
 
+from .manifests import manifest_notes
+
 if TYPE_CHECKING:
     from stowplan_autoscaling.experiment.judging.ranking import Bands
     from stowplan_autoscaling.experiment.plan import Plan
@@ -42,7 +44,9 @@ def notes_of(plan: Plan, bands: Bands, of_changes: Sequence[Note], *, is_estimat
 
 
 def assumed_load_notes(loaded: LoadedSimulation) -> Iterator[Note]:
-    """Yield the note that says whose load is assumed, if any is."""
+    """Yield the notes about the pool and the load that are assumed for manifests without a cluster."""
+    if loaded.spec.has_manifests_alone:
+        yield from manifest_notes(loaded)
     if names := loaded.spec.assumed_load:
         text = f"the load of {some_of(names, 2)} is assumed: the written replicas run at their HPA's CPU target"
         yield note("assumed-load", text, is_decisive=True)
