@@ -1,0 +1,71 @@
+"""Which load of two weeks is the usual peak, and how it is lent to a run."""
+
+import numpy as np
+import pytest
+
+from stowplan_autoscaling.experiment.peak.lending import _sloped, _with_peak
+from stowplan_autoscaling.experiment.peak.levels import Levels, WorkloadLevels, packed
+from stowplan_autoscaling.fitting.levels import _load
+from stowplan_autoscaling.results.usual_peak import day_and_time
+from stowplan_autoscaling.spec.demand import WorstContainer
+from support.weeks import DAY, END, HOUR, on_days, on_weekdays
+
+LEVELS = Levels(window_start=END - DAY, window_end=END)
+ENDS = LEVELS.times + 300
+
+
+@pytest.mark.parametrize(
+    ("level", "usual"),
+    [
+        pytest.param(on_weekdays(5.0, 1.0), 5, id="every weekday"),
+        pytest.param(on_days([5, 12], 5.0, 1.0), 5, id="once a week"),
+        pytest.param(on_days([9], 5.0, 1.0), 1, id="a load test"),
+        pytest.param(on_days([9], 5.0, 1.0, hours=(6, 10)), 1, id="a load test across the end of a window"),
+        pytest.param(on_days([9], 5.0, 1.0, hours=(1, 23)), 1, id="a sale of one whole day"),
+        pytest.param(on_days([0, 1, 2, 3, 4], 5.0, 1.0), 1, id="ended nine days ago"),
+    ],
+)
+def test_the_usual_peak_came_twice_and_has_not_ended(level, usual):
+    peaks = LEVELS.peaks(level(ENDS))
+    assert (peaks.window, peaks.usual, peaks.highest) == (1, usual, 5)
+
+
+def test_a_peak_is_replayed_from_where_the_load_first_gets_there():
+    assert day_and_time(LEVELS.peaks(on_weekdays(5.0, 1.0)(ENDS)).usual_at) == "Friday 2026-01-02 at 10:00 UTC"
+
+
+@pytest.mark.parametrize(("high", "is_replayed"), [(1.09, False), (1.11, True)])
+def test_only_a_peak_over_a_tenth_above_the_window_counts(high, is_replayed):
+    assert LEVELS.peaks(on_weekdays(high, 1.0)(ENDS)).is_above_window == is_replayed
+
+
+def test_the_common_load_lacks_single_peaks_and_has_a_new_workload_at_its_highest():
+    new = np.where(ENDS > END - DAY, np.where(ENDS > END - HOUR, 3.0, 2.0), np.nan)
+    cpu = {"tested": on_days([9], 5.0, 1.0)(ENDS), "new": new}
+    workloads = {name: WorkloadLevels(cpu=packed(level)) for name, level in cpu.items()}
+    total = Levels(window_start=END - DAY, window_end=END, workloads=workloads).total_cpu(cpu)
+    assert set(total[ENDS < END - DAY]) == {4.0}
+
+
+def test_the_start_of_a_release_is_no_load():
+    cores = np.ones(len(ENDS))
+    cores[[100, 101, 500]] = 6
+    load = _load(cores, ENDS, None, [ENDS[100]])
+    assert np.flatnonzero(load > 1).tolist() == [500]
+
+
+def largest_jump(means):
+    points = _sloped(np.array(means, dtype=float)).steps.points
+    return max(after.value - before.value for before, after in zip(points[3:-4:2], points[4:-3:2], strict=True))
+
+
+def test_a_sudden_rise_stays_sudden_and_a_steady_one_gets_no_jump():
+    assert largest_jump([1] * 11 + [5] + [9] * 12) == 8
+    assert largest_jump(range(1, 25)) == 0
+
+
+@pytest.mark.parametrize(("mark", "lent_mark"), [(0, 0), (250, 1050), (1200, 1200)])
+def test_a_higher_peak_of_memory_keeps_its_share_of_cache_and_what_samples_miss(mark, lent_mark):
+    today = WorstContainer.model_validate({"name": "app", "peakMemory": 200, "pageCache": 50, "highWaterMark": mark})
+    lent = _with_peak(today, 1000, None)
+    assert (lent.needed_memory, lent.high_water_mark) == (750, lent_mark)

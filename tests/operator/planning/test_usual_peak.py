@@ -1,0 +1,201 @@
+"""A change that is planned on a Monday morning is also judged at the load of a weekday."""
+
+import json
+
+import numpy as np
+import pytest
+
+from stowplan_autoscaling.fitting import Signal
+from stowplan_operator.planning import Inputs, Proposal, driver, plan, sources, stages
+from stowplan_operator.prometheus import PrometheusError
+from support.commands import invoke
+from support.prometheus import serving
+from support.recorded_cluster import NAMESPACE, Life, RecordedCluster, container
+from support.weeks import DAY, END, HOUR, MIB, MONDAY, TwoWeeks, on_days, on_weekdays
+
+WEB = "Deployment shop/web"
+FRIDAY = "Friday 2026-01-02 at 10:00 UTC"
+REQUESTS = {"type": "Pods", "pods": {"metric": {"name": "rps"}, "target": {"type": "AverageValue", "averageValue": 5}}}
+
+
+class PeakCheckedError(Exception):
+    pass
+
+
+@pytest.fixture
+def at_peak(tmp_path, monkeypatch):
+    """Return a function that gives what the peak shows about a change, without a run of the window."""
+
+    def end(inquiry):
+        raise PeakCheckedError(inquiry.peak)
+
+    def check(weeks, *sets, **options):
+        snapshot = weeks.write(tmp_path / "day.stowplan") if isinstance(weeks, TwoWeeks) else weeks
+        with pytest.raises(PeakCheckedError) as ended:
+            plan(Inputs(snapshot=snapshot, **options), str(tmp_path / "out"), Proposal(sets=sets), seeds=1, quick=True)
+        return ended.value.args[0]
+
+    monkeypatch.setattr(driver, "STAGES", (*stages.STAGES[: stages.STAGES.index(stages.usual_peak) + 1], end))
+    return check
+
+
+def shop():
+    """Return a cluster whose web has two replicas on Sundays, and eight on weekdays."""
+    return TwoWeeks().app("web", on_weekdays(2.0, 0.4), scaler={}).app("api", 0.2)
+
+
+def harmed(found):
+    return {ruling.workload for ruling in found.rulings if ruling.blocks}
+
+
+def is_clean(found):
+    return not (found.rulings or found.checks or found.gaps["proposed"])
+
+
+def test_a_maximum_below_the_weekdays_fails_the_gate_with_a_fix_for_that_peak(tmp_path):
+    options = "--snapshot", shop().write(tmp_path / "day.stowplan"), "--results", tmp_path / "out", "--seeds=1"
+    result = invoke("plan", "--quick", *options, "--set=hpa/web:max=3", "--fail-on=harm", code=3)
+    assert result.stdout.startswith(f"Harm: {WEB} would have too few replicas")
+    assert FRIDAY in " ".join(result.stdout.split())
+    assert "--set hpa/shop/web:max=8" in result.stdout
+    assert "The usual peak" in (tmp_path / "out/report.html").read_text()
+
+
+def test_a_maximum_above_every_peak_passes(at_peak):
+    found = at_peak(shop(), "hpa/web:max=12")
+    assert is_clean(found)
+    assert [peak.workload for peak in found.summary.replayed] == [WEB]
+    assert found.summary.candidates == ()
+
+
+@pytest.mark.parametrize("options", [{"no_peak": True}, {"history": 6 * HOUR}])
+def test_a_window_stands_alone_if_the_user_says_so(at_peak, options):
+    assert at_peak(shop(), "hpa/web:max=3", **options) is None
+
+
+def test_a_recording_without_levels_gets_a_note_and_no_objection(at_peak, tmp_path):
+    found = at_peak(shop().write(tmp_path / "old.stowplan", with_levels=False), "hpa/web:max=3")
+    assert ([note.code for note in found.notes], found.rulings, found.gaps) == (["no-levels"], [], {})
+
+
+def test_a_failed_query_only_leaves_out_the_levels(monkeypatch):
+    def time_out(*_, **__):
+        raise PrometheusError("no answer within 1 s")
+
+    monkeypatch.setattr(sources, "read_weeks", time_out)
+    weeks = Inputs(snapshot="cluster.json", prometheus_url="http://127.0.0.1:1").connect().read_weeks(None)
+    assert weeks.series is None
+    assert "no answer within 1 s" in weeks.absence
+
+
+@pytest.mark.parametrize(("since", "kinds"), [(0, []), (END - 6 * DAY, ["price"])])
+def test_a_single_peak_is_named_and_is_a_caution_only_if_it_may_be_weekly(at_peak, since, kinds):
+    found = at_peak(TwoWeeks().app("web", on_days([10], 2.0, 0.4), scaler={}, since=since), "hpa/web:max=3")
+    assert [ruling.kind for ruling in found.rulings] == kinds
+    assert [note.code for note in found.notes] == ["single-peak"]
+    assert not found.summary.replayed
+
+
+@pytest.mark.parametrize(
+    ("days", "limit", "kinds", "gaps"),
+    [
+        ([3, 10], "800Mi", {"harm"}, []),
+        ([3, 10], "1050Mi", set(), ["memory-peak-unknown"]),
+        ([3, 10], "4Gi", set(), []),
+        ([10], "800Mi", {"price"}, []),
+    ],
+)
+def test_a_memory_limit_is_held_against_the_peaks_of_the_busiest_pod(at_peak, days, limit, kinds, gaps):
+    weeks = TwoWeeks().app("web", 0.2, memory=on_days(days, 1000 * MIB, 100 * MIB), limits={"memory": "8Gi"})
+    found = at_peak(weeks, f"deploy/web:memoryLimit={limit}")
+    assert {ruling.kind for ruling in found.rulings} == kinds
+    assert [gap.code for gap in found.gaps["proposed"]] == gaps
+
+
+@pytest.mark.parametrize(("most", "gaps"), [(7, ["peak-not-replayed"]), (8, [])])
+def test_a_maximum_below_the_replicas_of_another_metric_is_not_evaluated(at_peak, most, gaps):
+    weeks = TwoWeeks().app("web", 0.2, replicas=on_weekdays(8, 2), scaler={"metrics": [REQUESTS]})
+    found = at_peak(weeks, f"hpa/web:max={most}").gaps["proposed"]
+    assert [gap.code for gap in found] == gaps
+    assert all("--end 2026-01-02T22:00:00Z" in gap.remedy for gap in found)
+
+
+def test_replicas_of_older_requests_do_not_block_a_maximum_that_serves_the_load(at_peak):
+    weeks = TwoWeeks().app("web", on_weekdays(1.0, 0.4), replicas=on_weekdays(16, 2), scaler={})
+    assert is_clean(at_peak(weeks, "hpa/web:max=6"))
+
+
+def test_a_lower_minimum_harms_at_a_sudden_rise_hours_before_the_peak(at_peak):
+    def load(times):
+        return on_weekdays(2.2, 0.1, hours=(9, 18))(times) + on_weekdays(0.2, 0.0, hours=(14, 16))(times)
+
+    weeks = TwoWeeks().app("web", load, pods=6, scaler={"minReplicas": 6}, limits={"cpu": "500m"})
+    assert harmed(at_peak(weeks, "hpa/web:min=1")) == {WEB}
+
+
+@pytest.mark.parametrize(("replicas", "harms"), [(20, {WEB}), (4, set())])
+def test_growth_must_fit_beside_the_peak_of_its_neighbours(at_peak, replicas, harms):
+    found = at_peak(shop(), f"deploy/api:replicas={replicas}")
+    assert harmed(found) == harms
+    assert bool(found.summary.replayed) == bool(harms)
+
+
+@pytest.mark.parametrize(("cores", "harms"), [(3, {WEB}), (8, set())])
+def test_a_quota_must_hold_the_peak_of_its_namespace(at_peak, cores, harms):
+    weeks, meta = shop(), {"name": "cpu", "namespace": NAMESPACE}
+    weeks.cluster.add({"apiVersion": "v1", "kind": "ResourceQuota", "metadata": meta, "spec": {"hard": {"cpu": "10"}}})
+    assert harmed(at_peak(weeks, f"resourcequota/cpu:spec.hard.cpu={cores}")) == harms
+
+
+def test_harm_says_if_the_workload_was_released_since_its_peak(at_peak):
+    weeks = shop()
+    new = {"namespace": NAMESPACE, "owner_kind": "ReplicaSet", "owner_name": "web-new", "container": "app"}
+    weeks.record(Signal.CPU, 0.0, END - 2 * DAY, **new)
+    owner = {"namespace": NAMESPACE, "owner_kind": "Deployment", "owner_name": "web"}
+    weeks.record(Signal.REPLICASET_OWNERS, 1, replicaset="web-new", **owner)
+    (note,) = at_peak(weeks, "hpa/web:max=3").notes
+    assert (note.code, "--no-peak" in note.remedy) == ("released-since-peak", True)
+
+
+@pytest.mark.parametrize(("hours", "nodes"), [((0, 24), 3 + 112 / 168), ((10, 11), None)])
+def test_the_first_answer_has_the_cost_of_the_week_if_it_differs(tmp_path, hours, nodes):
+    weeks = shop()
+    weeks.record(Signal.NODES, on_weekdays(1, np.nan, hours=hours), node="gone")
+    (tmp_path / "prices.csv").write_text("type,price\nsize-4,1\n")
+    inputs = Inputs(snapshot=weeks.write(tmp_path / "day.stowplan"), prices=str(tmp_path / "prices.csv"))
+    monthly = plan(inputs, str(tmp_path / "out"), replays=False).usual_peak.week_monthly
+    assert monthly == (nodes and pytest.approx(730 * nodes, rel=0.01))
+
+
+@pytest.mark.parametrize(("options", "least", "most"), [([], 1.1, 1.3), (["--no-peak"], 9, 10)])
+def test_the_headroom_of_a_drill_is_that_of_a_weekday(tmp_path, options, least, most):
+    recording = TwoWeeks().app("web", on_weekdays(0.8, 0.05), limits={"cpu": "500m"}).write(tmp_path / "day.stowplan")
+    options = [*options, "--snapshot", recording, "--results", tmp_path / "out", "--no-confirm", "--no-report"]
+    (drill,) = json.loads(invoke("drill", "traffic", *options, "-o", "json").stdout)["drills"]
+    assert least <= drill["headroom"] <= most
+
+
+@pytest.mark.slow
+def test_the_cheapest_alternative_is_not_recommended_if_it_harms_at_the_peak(tmp_path):
+    weeks = TwoWeeks().app("web", on_weekdays(1.3, 0.1), pods=5, limits={"cpu": "500m"}).app("api", 0.2)
+    inputs, change = Inputs(snapshot=weeks.write(tmp_path / "day.stowplan")), Proposal(sets=["deploy/web:replicas=2,4"])
+    report = plan(inputs, str(tmp_path / "out"), change, seeds=1, quick=True)
+    _, two, four = report.candidates
+    assert (two.outcome.word, report.verdict.recommended) == ("Harm", four.name)
+
+
+@pytest.mark.slow
+def test_a_real_prometheus_and_its_recording_give_the_same_peak(at_peak, tmp_path):
+    cluster, box = RecordedCluster(4 * DAY, interval=120), container()
+    box["resources"]["limits"] = {"cpu": "500m"}
+    cluster.node("node-0")
+    load = on_days([0, 1], 1.3, 0.1)
+    cluster.workload("web", [Life()] * 4, lambda seconds: load(MONDAY + seconds), containers=[box])
+    snapshot, history = cluster.write(tmp_path)
+    recording = str(tmp_path / "day.stowplan")
+    with serving(history, tmp_path / "prometheus") as url:
+        live = at_peak(str(snapshot), "deploy/web:replicas=2", prometheus_url=url, end=END + 4 * DAY)
+        source = "--snapshot", snapshot, "--prometheus-url", url, *cluster.window[2:]
+        invoke("snapshot", *source, "--history=24h", recording)
+    assert harmed(live) == {WEB}
+    assert at_peak(recording, "deploy/web:replicas=2") == live

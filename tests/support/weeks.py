@@ -1,0 +1,80 @@
+"""Two weeks of a small cluster that end on a Monday at 08:00, as a recording. No Prometheus is needed."""
+
+from dataclasses import replace
+
+import numpy as np
+
+from stowplan_autoscaling.fitting import History, Series, Signal
+from stowplan_operator.recording import Contents, write_recording
+from stowplan_operator.snapshot.writing import SnapshotResult
+from support.recorded_cluster import NAMESPACE, START, Life, RecordedCluster, container, hpa
+
+HOUR, DAY, MIB = 3600, 86_400, 2**20
+END = START
+MONDAY = END - 8 * HOUR - 14 * DAY
+
+
+def on_days(days, high, low, hours=(10, 14)):
+    """Return a function of Unix times that is `high` in some hours of these days. Day 0 is the first Monday."""
+
+    def level(times):
+        day, second = np.divmod(times - MONDAY - 1, DAY)
+        return np.where(np.isin(day, days) & (second >= hours[0] * HOUR) & (second < hours[1] * HOUR), high, low)
+
+    return level
+
+
+def on_weekdays(high, low, **more):
+    return on_days([0, 1, 2, 3, 4, 7, 8, 9, 10, 11], high, low, **more)
+
+
+def at(level, times):
+    return np.broadcast_to(level(times) if callable(level) else level, times.shape).astype(float)
+
+
+class TwoWeeks:
+    """Deployments whose pods request 500m, on fixed nodes of four cores."""
+
+    def __init__(self, nodes=3):
+        self.cluster, self.nodes, self._series = RecordedCluster(0), nodes, []
+        for number in range(nodes):
+            self.cluster.node(f"node-{number}", cpu=4, created=-30 * DAY)
+            self.record(Signal.NODES, 1, node=f"node-{number}")
+
+    def record(self, signal, level, since=0, **labels):
+        """Add a series, which has no sample where its level is NaN."""
+        self._series.append((signal, level, since, labels))
+
+    def app(self, name, cpu, *, memory=100 * MIB, pods=2, replicas=None, scaler=None, limits=None, since=0):
+        """Add a Deployment. `scaler` has the arguments of its HPA, whose target is 50%."""
+        box = container()
+        box["resources"]["limits"] = limits or {}
+        lives = [Life(-2 * DAY, -2 * DAY + 10, node=f"node-{number % self.nodes}") for number in range(pods)]
+        self.cluster.workload(name, lives, 0.0, containers=[box])
+        if scaler is not None:
+            self.cluster.add(hpa(name, 50, **scaler))
+            replicas = replicas or (lambda times: np.maximum(np.ceil(at(cpu, times) / 0.25), pods))
+        owner = {"namespace": NAMESPACE, "owner_kind": "ReplicaSet", "owner_name": f"{name}-abc", "container": "app"}
+        self.record(Signal.CPU, cpu, since, **owner)
+        for signal in (Signal.MEMORY, Signal.LARGEST_MEMORY, Signal.PEAK_MEMORY):
+            self.record(signal, memory, since, **owner)
+        self.record(Signal.DEPLOYMENT_REPLICAS, replicas or pods, since, namespace=NAMESPACE, deployment=name)
+        return self
+
+    def _history(self, length):
+        history = History(start=END - length, end=END, step=300, coarse_step=900, rate_window=300)
+        signals = {}
+        for signal, level, since, labels in self._series:
+            values = at(level, history.times)
+            if (there := (history.times >= since) & ~np.isnan(values)).any():
+                signals.setdefault(signal, []).append(Series(labels, history.times[there], values[there]))
+        return replace(history, signals=signals)
+
+    def write(self, path, *, with_levels=True):
+        contents = Contents(
+            taken=END, objects=self.cluster.objects, listing=SnapshotResult(), histories=[self._history(DAY)],
+            usage=None, levels=self._history(14 * DAY) if with_levels else None, is_generated=True,
+        )  # fmt: skip
+        with path.open("wb") as file:
+            write_recording(contents, file)
+        return str(path)
