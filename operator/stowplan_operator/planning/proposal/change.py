@@ -360,10 +360,10 @@ class ProposedChange:
 
     def record_predictions(self, report: ComparisonReport, results: str) -> None:
         """Keep each alternative's saving with its undo, if the patches make all of the change. Raises OSError."""
-        from stowplan_operator.planning.predictions import record_predictions
-
         proposal = self._proposal
         if proposal.sets and not (proposal.files or proposal.patches or proposal.migrate or self._edits.has_unpatched):
+            from stowplan_operator.planning.predictions import record_predictions
+
             record_predictions(report, results, self._edits.components)
 
     def _warn_of_idle_namespace(self) -> None:
