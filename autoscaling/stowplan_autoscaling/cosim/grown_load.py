@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 import math
-from typing import TYPE_CHECKING
+from typing import TYPE_CHECKING, Final
 
 from stowplan_autoscaling.inputs.keys import Key
 from stowplan_autoscaling.loading.owners import at, target_of
@@ -17,6 +17,9 @@ from .autoscalers.pod_autoscalers import stored_hpa
 
 if TYPE_CHECKING:
     from .world import World
+
+_TOLERANCE: Final = 1.1
+"""By default, an HPA adds no replica until its metric is this many times the target."""
 
 
 def scale_for_grown_load(world: World) -> None:
@@ -33,16 +36,16 @@ def scale_for_grown_load(world: World) -> None:
         pod = Pod(metadata=workload.metadata, spec=workload.spec.template.spec)
         requested = pod_requests(pod, use_status=False, pod_level=True).get(CPU, 0) / NANOS
         needed = _replicas_for_first_load(world, name, requested * percent / 100)
-        wanted = min(needed, math.ceil(replicas * factor), hpa.max_replicas)
-        if wanted > replicas:
+        wanted = math.ceil(min(needed, replicas * factor, hpa.max_replicas))
+        if wanted > replicas and needed > _TOLERANCE * replicas:
             world.server.scale(key.kind, key.path, wanted)
 
 
-def _replicas_for_first_load(world: World, workload: str, cores_per_pod: float) -> int:
-    """Return the replicas that the first load needs, rounded down so that the HPA decides about the last one."""
+def _replicas_for_first_load(world: World, workload: str, cores_per_pod: float) -> float:
+    """Return the replicas that the first load needs, or 0 if idle pods already use that many cores."""
     cores = 0.0
     for demand in world.spec.demand:
         if str(demand.target) == workload and demand.service and (curve := world.simulation.loads[demand.name].curve):
             cores += curve.at(0.0) * demand.service.cpu_per_request
             cores_per_pod -= demand.service.idle_cpu
-    return int(round(cores / cores_per_pod, 3)) if cores_per_pod > 0 else 0
+    return round(cores / cores_per_pod, 3) if cores_per_pod > 0 else 0.0

@@ -178,7 +178,12 @@ class _Trial:
             return True
         comparison = self._runs.compared(self._before, after)
         if harms := comparison.rulings_of(EDITED, "harm"):
-            return self._fail(batch, harms[0].text)
+            is_clear = self._fail(batch, harms[0].text)
+            for found in batch:
+                left = self._effect_on(found, after).remains
+                if left and _hides_limit(found, left) and (both := self._not_enough(found, left)).larger:
+                    self._results[found.edits] = both
+            return is_clear
         has_gaps = comparison.coverage is not None and bool(comparison.coverage.gaps_of(EDITED))
         remains = ((found, self._effect_on(found, after).remains) for found in reversed(batch))
         lacking = {found.edits: self._not_enough(found, left) for found, left in remains if left}
@@ -215,7 +220,7 @@ class _Trial:
         larger = tuple((values | asked).values())
         is_amount = has_trait(left, Trait.LACKS_MEMORY) or _makes_room(found)
         # One limit can hide the next, as a quota hides the maximum of a pool.
-        is_next_limit = _makes_room(found) and _makes_room(left)
+        is_next_limit = (_makes_room(found) and _makes_room(left)) or _hides_limit(found, left)
         is_more = is_next_limit or (is_amount and asked.keys() <= values.keys())
         if not (self._may_enlarge and is_more and larger != found.edits):
             return _Result("failed", lack)
@@ -285,6 +290,11 @@ def _batches(findings: Sequence[Finding]) -> list[list[Finding]]:
 def _makes_room(found: RunFinding) -> bool:
     """Return whether a fix for missing pods edits what workloads share, such as a pool or a quota."""
     return has_trait(found, _LACKS_ROOM) and any(edit.object not in found.objects for edit in found.edits)
+
+
+def _hides_limit(found: RunFinding, left: RunFinding) -> bool:
+    """Return whether a workload needs both more room and a higher maximum, of which a run shows only the first."""
+    return "hpa-at-max" in {found.code, left.code} and (_makes_room(found) or _makes_room(left))
 
 
 def _pools_by_workload(run: ShortRun) -> dict[str, set[str]]:
