@@ -29,7 +29,7 @@ class Reading(ReportPart, frozen=True, kw_only=True):
 class ReleaseRun(ReportPart, frozen=True, kw_only=True):
     """One side of a rehearsal with one seed. `start` is the cluster before any release, and `rounds` after each round.
 
-    If a rollout does not finish, the run ends there and names the workload in `stalled`.
+    `stalled` names the first workload whose rollout did not finish. Later rounds may then be missing.
     """
 
     digest: str
@@ -51,6 +51,7 @@ class PendingWorkload(ReportPart, frozen=True, kw_only=True):
     """A workload with Pending pods today. All get a node in `before` runs without the profile, and `after` with it."""
 
     workload: str
+    runs: int
     before: int
     after: int
 

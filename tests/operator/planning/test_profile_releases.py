@@ -106,6 +106,7 @@ def test_a_rollout_that_stalls_on_both_sides_leaves_the_saving_unknown(tmp_path)
         workload["spec"]["strategy"] = {"type": "RollingUpdate", "rollingUpdate": {"maxSurge": 1, "maxUnavailable": 0}}
     text, report = ask(tmp_path, cluster, manifests("routed", PACKING), "--fail-on=harm,not-evaluated")
     assert report.candidates[1].after_releases.obstacle == "stalled"
+    assert "Next: make room for a rollout of" in text
     assert "saving is not known" in text
 
 

@@ -189,7 +189,7 @@ def test_only_a_quota_holds_up_a_rollout_where_nodes_are_not_simulated(change, s
 def test_the_answer_names_rollouts_that_were_not_rehearsed(change, monkeypatch):
     monkeypatch.setattr(rollout_check, "_MOST_REHEARSED", 1)
     report = plan(*change([WEB, workload("small", cpu="100m")], [quota("8")], [quota("7")]), seeds=1)
-    assert any(text.startswith("Deployment default/small can still roll out") for text in report.premises)
+    assert any(text.startswith("It is assumed that Deployment default/small can still") for text in report.premises)
 
 
 @pytest.mark.slow

@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from collections import Counter, defaultdict
-from collections.abc import Callable, Container, Mapping
+from collections.abc import Callable, Collection, Mapping
 from typing import TYPE_CHECKING, Final
 
 from msgspec.structs import replace
@@ -24,6 +24,7 @@ if TYPE_CHECKING:
     from stowplan_scheduler.objects import PodTemplateSpec
 
 _MOST_WAVES: Final = 20
+_MOST_STALLS: Final = 15
 _MOST_WAITS: Final = 12
 """A cluster whose nodes keep changing is read after this many quiet periods."""
 
@@ -49,11 +50,13 @@ class ReleasedCluster(ReleaseRehearsal):
         """Start the cluster. It counts as settled once no node has come or gone for `quiet` seconds."""
         super().__init__(simulation, replicas)
         self._released, self._quiet, self._stop = simulation.released, int(quiet * SECOND), stop
+        self.stalls: list[StalledError] = []
 
-    def release_all(self, number: int, progress: Callable[[float], None], pending: Container[str] = ()) -> None:
+    def release_all(self, number: int, progress: Callable[[float], None], pending: Collection[str] = ()) -> None:
         """Roll out each workload once, in the seed's order for round `number`. Raises StalledError, StoppedError.
 
-        The workloads in `pending` lacked a node before any release, so their rollouts need not finish.
+        The workloads in `pending` lacked a node before any release, so their rollouts need not finish. To learn
+        whether they get one, the releases then also go on past some other stalls, which are kept in `stalls`.
         """
         streams = self._assembly.world.streams
         order = sorted(self._released, key=lambda name: (streams.uniform("release", f"{number} {name}"), name))
@@ -64,8 +67,10 @@ class ReleasedCluster(ReleaseRehearsal):
             for name in wave:
                 try:
                     self._finish(name)
-                except StalledError:
+                except StalledError as stall:
                     if name not in pending:
+                        self.stalls.append(stall)
+                    if not pending or len(self.stalls) > _MOST_STALLS:
                         raise
                     self._undo_if_stuck(Key.parse(name), templates[name])
             progress((first + 1) / waves)

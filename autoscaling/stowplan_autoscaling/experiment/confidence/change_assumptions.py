@@ -140,7 +140,7 @@ def _skipped_rollouts(plan: Plan, candidate: str) -> Iterator[Note]:
     if rollouts is not None and rollouts.skipped:
         yield note(
             "rollouts",
-            f"{some_of(rollouts.skipped, 1)} can still roll out",
+            f"it is assumed that {some_of(rollouts.skipped, 1)} can still roll out",
             "too many workloads are affected to rehearse all",
         )
 

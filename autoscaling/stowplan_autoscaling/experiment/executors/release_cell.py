@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Callable
+from contextlib import suppress
 from dataclasses import replace
 from pathlib import Path
 from typing import TYPE_CHECKING, Final
@@ -33,14 +34,14 @@ def run_releases(
     cluster = ReleasedCluster(_without_interruptions(loaded), Releases(loaded, {}).usual, quiet, stop)
     start = cluster.settled()
     rounds: list[Reading] = []
-    stalled = holdup = ""
-    try:
+    with suppress(StalledError):
         for number in range(_ROUNDS):
             # The share stays below 1, which would say that the run has ended.
             cluster.release_all(number, lambda share: progress((len(rounds) + 0.9 * share) / _ROUNDS), start.pending)
             rounds.append(cluster.settled())
-    except StalledError as error:
-        stalled, holdup = error.workload, error.holdup
+    stalled = holdup = ""
+    if cluster.stalls:
+        stalled, holdup = cluster.stalls[0].workload, cluster.stalls[0].holdup
     run = ReleaseRun(digest=loaded.digest, start=start, rounds=tuple(rounds), stalled=stalled, holdup=holdup)
     Path(folder).mkdir(parents=True, exist_ok=True)
     replace_file(Path(folder, _RELEASES_FILE), report_bytes(run))

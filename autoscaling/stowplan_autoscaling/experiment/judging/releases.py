@@ -63,6 +63,7 @@ class Rehearsal:
             is_whole_change=self.change.is_whole_change,
             obstacle=self.obstacle,
             restarts_one_side=bool(self.change.restarted),
+            pending=tuple(self._pending_today()),
         )
         if stalled := [run.stalled for run in (*self.before, *self.after) if run.stalled]:
             effect = replace(effect, obstacle="stalled", stalled=stalled[0])
@@ -80,11 +81,13 @@ class Rehearsal:
             rises=tuple(map(rounded, rises)),
             is_clear=is_unanimous and abs(fmean(rises)) > half_a_node,
             freed_nodes=rounded(fmean(freed)) if min(freed) > 0 else 0.0,
-            pending=tuple(
-                PendingWorkload(workload=name, before=_placed(self.before, name), after=_placed(self.after, name))
-                for name in self.before[0].start.pending
-            ),
         )
+
+    def _pending_today(self) -> Iterator[PendingWorkload]:
+        if self.before and all(run.rounds for run in (*self.before, *self.after)):
+            for name in self.before[0].start.pending:
+                before, after = _placed(self.before, name), _placed(self.after, name)
+                yield PendingWorkload(workload=name, runs=len(self.after), before=before, after=after)
 
     def beside_replay(
         self, runs: Sequence[Measures], untouched: Sequence[Measures], controls: Sequence[Measures]

@@ -168,6 +168,9 @@ def _change_blocks(
     harm, correction = _harm(report, causes, command_of, verdict), None
     if len(subjects) == 1 and outcome_of(subjects[0]) is Outcome.HARM:
         harm, correction = _without_first_step(harm)
+    if correction is not None:
+        edits_by_command = {command_of(found): found.edits for found in subjects[0].candidate.findings}
+        correction = correction._replace(edits=edits_by_command.get(correction.command, ()))
     objections = [*harm, *_open_questions(report, verdict, subjects)]
     change, figures = change_blocks(report, details=details), _figures(report, subjects, details=details)
     figures.append(Paragraph(f"{replayed_sentences(report)} {week_sentence(report)}".strip(), is_apart=True))

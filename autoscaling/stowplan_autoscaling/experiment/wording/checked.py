@@ -21,7 +21,7 @@ from stowplan_autoscaling.text.durations import seconds
 
 from . import parts
 from .effect import no_effect_clause, rebuilt_sentences, rollout_lines, saving_source, untested_setting
-from .profiles import has_own_nodes, profile_lines
+from .profiles import has_own_nodes, pending_lines, profile_lines
 from .restarts import bill_sentences
 from .side_effects import side_effects
 from .sizes import size_doubts
@@ -31,7 +31,7 @@ from .verdict import COST_DOUBTS, Verdict, cost_of, is_open
 
 _BY_REQUESTS: Final = "The change is priced by its requests, and may add or remove no node."
 _SETTLES: Final = "The simulated autoscaler changes today's nodes even without this change."
-_BEHIND_HARM: Final = frozenset({"released-since-peak", "sidecars", "no-autoscaler", "assumed-load"})
+_BEHIND_HARM: Final = frozenset({"released-since-peak", "sidecars", "no-autoscaler", "assumed-load", "boot-time"})
 """These notes say why pods find no room or are too few, so an answer about harm shows them too."""
 _MOST: Final = 4
 _WIDE_RANGE: Final = 0.2
@@ -113,6 +113,7 @@ def _other_effects(subject: Subject) -> list[str]:
         # The headline has these sentences only for one change, or for the best alternative.
         bill_sentences(subject) if len(report.candidates) > 2 and candidate.name != report.verdict.recommended else "",
         *profile_lines(candidate, cost, report.currency),
+        *pending_lines(candidate.after_releases),
         *rollout_lines(report, candidate.name),
         rebuilt_sentences(report, candidate.name) if _is_evaluated(subject) else "",
     ]

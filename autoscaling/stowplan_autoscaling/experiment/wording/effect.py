@@ -79,7 +79,10 @@ def rebuilt_sentences(report: ComparisonReport, name: str) -> str:
         return ""
     before, after = rebuilt.before, rebuilt.after
     lines = []
-    if after.missing_pods:
+    releases = next(candidate.after_releases for candidate in report.candidates if candidate.name == name)
+    # The rebuilt cluster returns pods to their nodes, so only the releases show what another scoring does for them.
+    is_told = releases is not None and bool(releases.pending) and after.missing_pods <= before.missing_pods
+    if after.missing_pods and not is_told:
         lines.append(f"{counted(after.missing_pods, 'pod')} cannot run ({before.missing_pods:,} without the change)")
     if before.nodes != after.nodes and not rebuilt.is_replayed:
         lines.append(f"the usual replicas need {_count(before.nodes, after.nodes, 'node')}")

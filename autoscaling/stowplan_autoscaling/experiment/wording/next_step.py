@@ -14,6 +14,7 @@ from stowplan_autoscaling.experiment.judging.subject import Subject
 from stowplan_autoscaling.inputs.keys import Key
 from stowplan_autoscaling.inputs.replica_bounds import SCALER_GROUPS
 from stowplan_autoscaling.results.coverage import GapReport
+from stowplan_autoscaling.results.report import FixEdit
 from stowplan_autoscaling.results.review import ObjectChange
 from stowplan_autoscaling.spec.errors import some_of
 from stowplan_autoscaling.text.blocks import Paragraph
@@ -31,6 +32,12 @@ from .small_changes import awaits_cost
 from .verdict import Outcome, Verdict, outcome_of, stated_change
 
 _ENOUGH_SEEDS: Final = 8
+_FIELD_OF_KEY: Final = {
+    ("HorizontalPodAutoscaler", "max"): "maxReplicas",
+    ("HorizontalPodAutoscaler", "min"): "minReplicas",
+    ("ScaledObject", "max"): "maxReplicaCount",
+    ("ScaledObject", "min"): "minReplicaCount",
+}
 _NO_GAIN: Final = "keep the cluster as it is, unless you want the change for another reason than its cost"
 
 
@@ -40,12 +47,14 @@ class Correction(NamedTuple):
     sentences: str
     command: str
     is_edit: bool
+    edits: Sequence[FixEdit] = ()
 
 
 def next_step(report: ComparisonReport, verdict: Verdict, asked: Asked, correction: Correction | None) -> Paragraph:
     """Return the last line of the answer."""
     text, command = _step(report, verdict, asked, correction)
-    return Paragraph(sentence(f"Next: {text}"), is_apart=True, command=command)
+    line = f"Next: {text}"
+    return Paragraph(line if line.endswith(":") else sentence(line), is_apart=True, command=command)
 
 
 def _step(report: ComparisonReport, verdict: Verdict, asked: Asked, correction: Correction | None) -> tuple[str, str]:
@@ -88,8 +97,15 @@ def _to_correct(correction: Correction | None, asked: Asked, *, is_load: bool) -
     if not correction.is_edit:
         return f"{start}. {correction.sentences}", correction.command
     if correction.command:
-        return f"{start}. This command plans it with the edit of finding 1", correction.command
+        return f"try {_edit_in_brief(correction.edits)}:", correction.command
     return f"{start}. Add the edit of finding 1 to the change, and plan again", ""
+
+
+def _edit_in_brief(edits: Sequence[FixEdit]) -> str:
+    """Return a phrase such as "maxReplicas 28"."""
+    if len(edits) == 1 and (field := _FIELD_OF_KEY.get((Key.parse(edits[0].object).kind, edits[0].key))):
+        return f"{field} {edits[0].value}"
+    return "it with the edit of finding 1"
 
 
 def _to_evaluate(report: ComparisonReport, asked: Asked) -> tuple[str, str]:
@@ -174,11 +190,30 @@ def _to_apply(subject: Subject, asked: Asked, *, is_alone: bool) -> tuple[str, s
             return "plan again without --quick, to learn what the profile saves", ""
         if releases.obstacle == "too-many-pods" and len(report.seeds) < 4:
             return "plan again with --seeds 4, to learn what the profile saves", asked.command("plan", "--seeds", "4")
-        if not releases.obstacle:
+        if releases.obstacle == "stalled" and not releases.places_pods:
+            return f"make room for a rollout of {releases.stalled}, and plan again to learn what the profile does", ""
+        if not releases.obstacle and not releases.places_pods:
             return _NO_GAIN, ""
     if _is_scoring_without_gain(subject, diff) and not is_undo:
         return _NO_GAIN, ""
-    return _how_to_apply(subject, diff, asked, is_alone=is_alone)
+    step, command = _how_to_apply(subject, diff, asked, is_alone=is_alone)
+    if routing := _how_to_reach_profile(subject):
+        step += f". {routing}"
+    return step, command
+
+
+def _how_to_reach_profile(subject: Subject) -> str:
+    """Return the step without which a profile would not place the pods that it did in the runs, or ""."""
+    settings = {change.path: change.value for change in subject.candidate.changes}
+    if name := settings.get("schedulerName"):
+        workloads = settings.get("schedulerFor") or "your workloads outside kube-system"
+        return (
+            f"Once the profile runs, set schedulerName: {name} in the pod templates of {workloads}, or it gets no pod"
+        )
+    releases = subject.candidate.after_releases
+    if releases is not None and releases.places_pods:
+        return "Then restart the other workloads, since a profile moves no running pod"
+    return ""
 
 
 def _how_to_apply(subject: Subject, diff: Sequence[ObjectChange], asked: Asked, *, is_alone: bool) -> tuple[str, str]:

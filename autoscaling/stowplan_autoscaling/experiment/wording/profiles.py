@@ -63,6 +63,8 @@ def no_saving_sentences(effect: AfterReleases) -> str:
     """Return the headline's sentences about a change of scheduling that does not clearly change the cost."""
     if effect.obstacle:
         return _unknown(effect)
+    if effect.places_pods:
+        return f"The profile makes room for Pending pods, {ONCE_REPLACED}. It shows no clear saving."
     return f"No clear saving, even after rollouts. {_freed(effect)}".strip()
 
 
@@ -74,6 +76,22 @@ def profile_lines(candidate: CandidateReport, cost: Difference | None, currency:
     if deciding_releases(candidate, cost):
         return [] if cost.outcome == "no difference" else [_freed(effect)]
     return [_own_share(effect, currency), _freed(effect)]
+
+
+def pending_lines(effect: AfterReleases | None) -> list[str]:
+    """Return whether the pods that are Pending today get a node after the releases."""
+    if effect is None:
+        return []
+    lines = []
+    for pending in sorted(effect.pending, key=lambda pending: -pending.after):
+        if pending.after or pending.before:
+            lines.append(
+                f"The Pending pods of {pending.workload} get a node after rollouts in {pending.after} of "
+                f"{pending.runs} runs with the profile, and in {pending.before or 'none'} without it."
+            )
+        else:
+            lines.append(f"Pods of {pending.workload} would stay Pending, even {ONCE_REPLACED}.")
+    return lines
 
 
 def _own_share(effect: AfterReleases, currency: str) -> str:
