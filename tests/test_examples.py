@@ -112,6 +112,7 @@ def test_the_example_takes_no_other_cluster(command, flag, value, tmp_path):
         ("--only bookshop", False),
         ("--by namespace", False),
         ("--quick --fail-on harm", True),
+        ("--quick -o json", True),
         ("--only bookshop --max-cost-increase 0", True),
     ],
 )

@@ -117,10 +117,12 @@ EXCLUDED_BY_EXAMPLE = {*INPUT_NAMES, "migrate"} - {"no_peak", "prices", "catalog
 
 
 def _needs_example_change(options: dict[str, Any]) -> bool:
-    """Return whether --example plans its bundled change. A gate always gets a change to judge."""
+    """Return whether --example plans its bundled change. A gate or a program always gets a change to read."""
     if any(options[name] for name in ("files", "base", "sets", "patches", "no_replay")):
         return False
     if options["fail_on"] or options["max_cost_increase"] is not None or options["scheduler_for"]:
+        return True
+    if options["output"] != "table" or options["seeds"]:
         return True
     return not any(options[name] for name in ("quick", "only", "by"))
 
@@ -129,7 +131,7 @@ def _needs_example_change(options: dict[str, Any]) -> bool:
 @click.option(
     "--example", is_flag=True,
     help="Replay the bundled, generated recording; needs no cluster. A bundled change is planned, unless you give "
-    "your own, or ask about today with --quick, --no-replay, --only or --by.",
+    "your own, or ask about today: with --no-replay or, on the screen, with --quick, --only or --by.",
 )  # fmt: skip
 @click.option(
     "-f", "--file", "files", metavar="FILE", multiple=True,
