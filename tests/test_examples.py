@@ -118,6 +118,6 @@ def test_the_example_takes_no_other_cluster(command, flag, value, tmp_path):
 )
 def test_the_example_adds_no_change_to_a_question_about_today(monkeypatch, options, has_change):
     asked = {}
-    monkeypatch.setattr("stowplan_operator.cli.plan_start.run_plan", asked.update)
+    monkeypatch.setattr("stowplan_operator.cli.plan_start.run_plan", lambda options, _: asked.update(options))
     invoke("plan", "--example", *options.split())
     assert bool(asked["files"]) == has_change

@@ -79,8 +79,8 @@ class Scaling:
         if metric.container_resource is not None:
             name, shares = metric.container_resource.container, {part.name: part.share for part in usage.sidecars}
             share = shares.get(name, 1 - sum(shares.values()))
-            own = [container for container in pod.spec.containers if container.name == name]
-            request = sum(parse_quantity(container.resources.requests.get("cpu", 0)) for container in own) / NANOS
+            requests = {container.name: container.resources.requests or {} for container in pod.spec.containers}
+            request = parse_quantity(requests.get(name, {}).get("cpu", 0)) / NANOS
         target = request * (source.target.average_utilization or 0) / 100
         if source.target.average_value is not None:
             target = parse_quantity(source.target.average_value) / NANOS
