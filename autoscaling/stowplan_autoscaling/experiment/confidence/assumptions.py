@@ -15,13 +15,14 @@ from stowplan_autoscaling.results.coverage import SERIES_MISSING
 from stowplan_autoscaling.results.notes import Note, note
 from stowplan_autoscaling.spec.errors import some_of
 from stowplan_autoscaling.spec.measures import split_metric
-from stowplan_autoscaling.spec.node_pools import BootTime
 from stowplan_autoscaling.spec.timeline import LoseNode
 from stowplan_autoscaling.supply.pools import SPOT
 from stowplan_autoscaling.text.durations import seconds
 from stowplan_autoscaling.text.terms import Term, field_advice
 
 from .manifests import manifest_notes
+
+from .boot_time import boot_time_notes
 
 if TYPE_CHECKING:
     from stowplan_autoscaling.experiment.judging.ranking import Bands
@@ -121,16 +122,20 @@ def _spot_rate(plan: Plan, bands: Bands) -> Iterator[Note]:
 
 
 def _boot_time(plan: Plan, bands: Bands) -> Iterator[Note]:
-    """Yield the default boot time of a node, if the cluster showed no other and a run launched one."""
-    boot = plan.first.spec.provider.boot
-    launches = any("nodesStarted" in metrics and metrics["nodesStarted"].median for metrics in bands.values())
-    if launches and boot == BootTime():
-        yield note(
-            "boot-time",
-            f"a new node is assumed to register {seconds(boot.median / 1e9)} after its launch, because too few "
-            "scale-ups show the real time. If it takes longer, so do the waits",
-            remedy=field_advice("set spec.provider.boot.median"),
-        )
+    """Yield the assumed boot time if a run launched a node. It decides if a change makes more depend on new nodes."""
+
+    def median(name: str, metric: str) -> float:
+        return bands[name][metric].median if metric in bands[name] else 0.0
+
+    def depends_on_boot(name: str) -> bool:
+        if len(bands) == 1:
+            return median(name, "unserved") > 0
+        metrics = ("nodesStarted", "waiting.node", "capacityWait")
+        return any(median(name, metric) > _MORE * median(plan.baseline, metric) for metric in metrics)
+
+    if launching := [name for name in bands if median(name, "nodesStarted")]:
+        is_decisive = any(median(name, "waiting.node") and depends_on_boot(name) for name in launching)
+        yield from boot_time_notes(plan.loaded[launching[0]], is_decisive=is_decisive)
 
 
 def _unpaid_savings(plan: Plan, bands: Bands) -> Iterator[Note]:
