@@ -27,7 +27,7 @@ from stowplan_autoscaling.loading.pools.autoscaler_groups import pool_name_of
 from stowplan_autoscaling.loading.pools.group_objects import GROUP
 from stowplan_autoscaling.results.findings import identity, is_broken, sentence, with_action
 from stowplan_autoscaling.results.findings.causes.traits import Trait
-from stowplan_autoscaling.results.findings.wording import has_trait
+from stowplan_autoscaling.results.findings.wording import has_trait, reason_has
 from stowplan_autoscaling.results.records import TABLES, NodeRecord, PodRecord
 
 if TYPE_CHECKING:
@@ -289,7 +289,8 @@ def _batches(findings: Sequence[Finding]) -> list[list[Finding]]:
 
 def _makes_room(found: RunFinding) -> bool:
     """Return whether a fix for missing pods edits what workloads share, such as a pool or a quota."""
-    return has_trait(found, _LACKS_ROOM) and any(edit.object not in found.objects for edit in found.edits)
+    lacks_room = has_trait(found, _LACKS_ROOM) or reason_has(str(found.evidence.get("reason")), Trait.NEEDS_MORE_NODES)
+    return lacks_room and any(edit.object not in found.objects for edit in found.edits)
 
 
 def _hides_limit(found: RunFinding, left: RunFinding) -> bool:
