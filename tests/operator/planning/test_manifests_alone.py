@@ -116,9 +116,11 @@ def test_a_copy_of_the_assumed_pool_gives_the_same_price_as_the_users_own(tmp_pa
     app = shutil.copytree(EXAMPLE, tmp_path / "app", ignore=shutil.ignore_patterns("pool.yaml"))
     command = "plan", "--snapshot", app, "--seeds=1", "-j1", "--results", tmp_path / "out"
     assumed = invoke(*command).stdout
-    shutil.copy(tmp_path / "out/data/assumed-pool.yaml", app)
     header = re.search(r"<header>.*?</header>", (tmp_path / "out/report.html").read_text(encoding="utf-8"))[0]
     assert re.search(r"seed, [\w ]+\. Made on \d{4}-\d\d-\d\d by Stowplan \d", header)
+    cheaper = invoke(*command, "--no-report", "--set=nodepool/assumed:instanceTypes=c5.xlarge").stdout
+    assert "Next: add a NodePool with these settings" in cheaper
+    shutil.copy(tmp_path / "out/data/assumed-pool.yaml", app)
     own = invoke(*command, "--no-report").stdout
     assert all(text.startswith("These manifests would cost an estimated 280 USD") for text in (assumed, own))
     assert ["have no node pool" in text for text in (assumed, own)] == [True, False]

@@ -175,6 +175,8 @@ def _to_apply(subject: Subject, asked: Asked, *, is_alone: bool) -> tuple[str, s
     if is_alone and moves_to_spot(subject):
         return _drill("rehearse an interruption of the spot nodes", "spot", asked)
     diff = report.review.diff_of(name) if report.review else ()
+    if any(change.kind == "NodePool" for change in diff) and any(note.code == "assumed-pool" for note in report.notes):
+        return "add a NodePool with these settings to the manifests' folder, in place of the assumed one", ""
     patches = asked.patches.get(name)
     if not is_alone and stated_change(subject) < 0 and any(change.kind in SCALER_GROUPS for change in diff):
         # The cheapest setting of an autoscaler leaves the least room for a peak that the history lacks.
