@@ -59,9 +59,10 @@ def _verdict(report: DrillReport) -> list[str]:
     still = "still " if report.baseline and not any(drill.is_harm for drill in drills) else ""
     if not report.baseline and (lost := [drill for drill in drills if drill.loses_control_plane]):
         fault = _FAULTS[lost[0].kind].format(short_target(lost[0]))
-        failures = f"{subject} fails {_share(failed, drills)}" if failed else "no lost pod would come back"
-        others = [drill for drill in failed or degraded if not drill.loses_control_plane]
-        return [f"the control plane would be down {fault}", failures, _damage(_worst(others)) if others else ""]
+        others = [drill for drill in degraded if not drill.loses_control_plane]
+        damage = _damage(_worst(others)) if others else ""
+        failures = f"{subject} fails {_share(failed, drills)}" if failed else damage or "no lost pod would come back"
+        return [f"the control plane would be down {fault}", failures]
     if failed:
         return [f"{subject} {still}fails {_share(failed, drills)}", _damage(_worst(failed))]
     if degraded:

@@ -81,3 +81,9 @@ def test_a_profile_is_blamed_only_for_a_rollout_that_works_today(tmp_path, spare
     }
     text = plan(tmp_path, cluster, "-q", "--quick", "-f", saved(tmp_path, configuration), GATE, code=code)
     assert text.startswith("Harm: Deployment shop/web could not finish a rollout") == bool(code)
+
+
+@pytest.mark.parametrize(("target", "is_named"), [(40, True), (75, False)])
+def test_the_assumed_boot_time_is_shown_if_the_change_makes_pods_wait_for_a_node(tmp_path, target, is_named):
+    cluster = Cluster(1, karpenter=["on-demand"]).deployment("web", 3, cpu="1").hpa("web", 3, "700m", most=9)
+    assert ("spec.provider.boot.median" in plan(tmp_path, cluster, "-q", f"--set=hpa/web:target={target}")) == is_named

@@ -86,8 +86,12 @@ class FixTrial:
             cluster = _Cluster(self._what_if, placement.launches, (), {})
             for workload, group in groups.items():
                 pods = [server.get("Pod", life.key) for life in placement.lives(workload, PENDING)]
-                if len(pods) > _MOST_PODS or placement.launches.matching(pods[0]):
+                counts = self._assembly.book.workloads[workload]
+                # A StatefulSet creates its next pod only when the Pending one runs.
+                uncreated = max((counts.replicas or 0) - counts.active, 0)
+                if len(pods) + uncreated > _MOST_PODS or placement.launches.matching(pods[0]):
                     continue
+                pods += [_numbered(pods[0], number, pods[0]) for number in range(uncreated)]
                 own = {life.node for life in placement.lives(workload, READY, STARTING)}
                 models = sorted(cluster.nodes_of(group), key=lambda node: node.metadata.name not in own)[:_MOST_MODELS]
                 for pod in filterfalse(cluster.place, pods):

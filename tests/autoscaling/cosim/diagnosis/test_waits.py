@@ -34,3 +34,9 @@ def test_a_cpu_limit_is_still_the_cause_if_no_pod_waits(tmp_path):
     web = deployment(replicas=4, resources={"limits": {"cpu": "1"}})
     (found,) = played(tmp_path, web, cpu="2").found("requests-failed")
     assert (found.cause, found.evidence.get("reason")) == ("throttled", None)
+
+
+def test_the_missing_nodes_also_hold_the_pods_that_a_stateful_set_has_yet_to_create(tmp_path):
+    database = deployment(replicas=9) | {"kind": "StatefulSet"}
+    (found,) = play(tmp_path, scene(database, duration="12m", cpu="3")).found("pods-pending")
+    assert (found.evidence["pods"], found.evidence["more_nodes"]) == (1, 2)
