@@ -105,13 +105,18 @@ def notes(report: TuningReport) -> list[tuple[str, list[str]]]:
     return [(heading, items) for heading, items in found if items]
 
 
+def _without_kind(subject: str) -> str:
+    """Return "shop/web" for "Deployment shop/web", and a longer phrase as it is."""
+    return Key.parse(subject).path if subject.count(" ") == 1 else subject
+
+
 def _by_reason(found: Sequence[Note]) -> list[str]:
     subjects: dict[str, list[str]] = defaultdict(list)
     for each in found:
         subjects[each.reason].append(each.subject)
     lines = []
     for reason, names in subjects.items():
-        first, others = names[:_NAMED_FIRST], [Key.parse(name).path or name for name in names[_NAMED_FIRST:]]
+        first, others = names[:_NAMED_FIRST], list(map(_without_kind, names[_NAMED_FIRST:]))
         also = f" The same holds for {some_of(others, _MOST_NAMED)}." if others else ""
         lines.append(sentence(f"{', '.join(first)}: {reason}") + also)
     return lines

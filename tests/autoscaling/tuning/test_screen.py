@@ -7,9 +7,11 @@ import pytest
 
 from stowplan_autoscaling.tuning.figures import Demanded, PodModel, read_samples
 from stowplan_autoscaling.tuning.finalists import Grid, lanes_of
+from stowplan_autoscaling.tuning.result import Note
 from stowplan_autoscaling.tuning.rules import Rules
 from stowplan_autoscaling.tuning.screen import STEP, Lanes, screen
 from stowplan_autoscaling.tuning.trials import Trial
+from stowplan_autoscaling.tuning.wording import _by_reason
 from support.recorded_cluster import hpa
 from support.tuning import deployment, prepared, simulation, usage
 
@@ -84,3 +86,10 @@ def test_the_finalists_include_the_exact_best_of_a_whole_grid(shape, tmp_path):
     )
     assert best != today.today
     assert best in screened.finalists(rules, more_replicas=True)
+
+
+def test_further_subjects_of_a_reason_lose_only_their_kind():
+    subjects = "Deployment a/a", "Deployment a/b", "Deployment a/c", "CPU and replica settings of Deployment a/d"
+    (line,) = _by_reason([Note(subject=subject, reason="it saves nothing") for subject in subjects])
+    assert "holds for a/c" in line
+    assert subjects[-1] in line
