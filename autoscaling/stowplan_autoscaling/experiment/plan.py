@@ -28,6 +28,7 @@ from .peak_findings import PeakFindings
 
 if TYPE_CHECKING:
     from stowplan_autoscaling.loading.manifests import Manifest
+    from stowplan_autoscaling.results.review import StaticFinding
     from stowplan_scheduler.framework.handle import PluginFactory
 
     from .checks.rollout import RolloutFindings
@@ -73,6 +74,8 @@ class Plan:
     """Whether a change of workloads alone gets the rebuilt cluster, although its pods are replaced in the runs too."""
     rehearsed: dict[tuple[str, ...], RolloutFindings] = field(default_factory=dict, compare=False, repr=False)
     """The rehearsed rollouts by the two digests and the candidate's name, so that added seeds reuse them."""
+    checked: dict[tuple[str, ...], list[StaticFinding]] = field(default_factory=dict, compare=False, repr=False)
+    """The failed static checks by the same key, so that the early answer and the final one share them."""
     release_rehearsals: ReleaseRehearsals = "limited"
     small_run: SmallRun | None = None
     """Set if `loaded` has only the workloads that the change can reach."""

@@ -9,7 +9,6 @@ from __future__ import annotations
 from array import array
 from collections.abc import Mapping, Sequence
 from dataclasses import dataclass, field
-from itertools import pairwise
 from pathlib import Path
 from typing import Final, Literal
 
@@ -76,8 +75,9 @@ def read_series(
 
 def _fill(values: Floats) -> None:
     """Give each moment without a row the value of the moment before it."""
-    for before, now in pairwise(values):
-        np.copyto(now, before, where=np.isnan(now))
+    moments = np.arange(len(values))
+    for column in values.T:
+        column[:] = column[np.maximum.accumulate(np.where(np.isnan(column), 0, moments))]
 
 
 @dataclass(slots=True)

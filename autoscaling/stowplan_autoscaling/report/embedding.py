@@ -28,8 +28,10 @@ class Documents:
     def add(self, figures: Sequence[UIElement], labels: Sequence[str]) -> list[Markup]:
         """A document with these figures: the places where they are drawn. labels: what each shows, read aloud."""
         document = Document()
-        for model in figures:
-            document.add_root(model)
+        # Bokeh would otherwise walk all models again for each figure.
+        with document.models.freeze():
+            for model in figures:
+                document.add_root(model)
         shown, names = renumbered(document.to_json(deferred=False))
         identity = f"figures-{len(self._scripts) + 1}"
         content = {"document": shown, "roots": [names[model.id] for model in figures]}

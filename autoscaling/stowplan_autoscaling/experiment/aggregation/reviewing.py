@@ -37,17 +37,17 @@ if TYPE_CHECKING:
     from stowplan_autoscaling.experiment.executors.cell import Cell
     from stowplan_autoscaling.experiment.measuring import Measures
     from stowplan_autoscaling.experiment.plan import Plan
+    from stowplan_autoscaling.loading.load import LoadedSimulation
+    from stowplan_autoscaling.results.review import StaticFinding
     from stowplan_autoscaling.spec.recording import Gap
 
 
 def review_of(plan: Plan, changed: Mapping[str, Changes]) -> Review | None:
     """Return the diff and the static findings, or None unless a real cluster is changed. Raises InputError."""
-    from stowplan_autoscaling.experiment.checks.static import static_findings
-
     candidates = [each for name, each in plan.loaded.items() if name != plan.baseline]
     if plan.first.spec.recording is None or not candidates:
         return None
-    findings = tuple(finding for each in candidates for finding in static_findings(plan.first, each))
+    findings = tuple(finding for each in candidates for finding in _static_findings(plan, each))
     diffs = {name: diff_of(changes.records) for name, changes in changed.items()}
     slowed = tuple(effect for effect in read_deleted_jobs(plan.source) if effect.candidate in changed)
     unapplied = sum(map(count_edits, diffs.values()))
@@ -59,6 +59,15 @@ def review_of(plan: Plan, changed: Mapping[str, Changes]) -> Review | None:
         raise InputError(plan.source, f"candidate {candidates[0].candidate}", "diff", str(error)) from None
     diff = with_workloads(of_base, diffs[candidates[0].candidate])
     return Review(diff=diff, findings=findings, slowed=slowed, unapplied_edits=unapplied)
+
+
+def _static_findings(plan: Plan, candidate: LoadedSimulation) -> list[StaticFinding]:
+    from stowplan_autoscaling.experiment.checks.static import static_findings
+
+    inputs = plan.first.digest, candidate.digest, candidate.candidate
+    if inputs not in plan.checked:
+        plan.checked[inputs] = static_findings(plan.first, candidate)
+    return plan.checked[inputs]
 
 
 def with_rollouts(review: Review, plan: Plan, changed: Mapping[str, Changes], found: Mapping[Cell, Measures]) -> Review:
