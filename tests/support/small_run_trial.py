@@ -100,8 +100,9 @@ class Truth:
         )
         control = report.candidates[1].control
         if control is not None and "costPerMonth" in control.metrics:
-            # What the restart alone costs or saves is no effect of the change.
-            before = np.array(control.metrics["costPerMonth"].values)
+            # What the restart alone costs or saves is no effect of the change, unless the bill overrules that.
+            restarted = np.array(control.metrics["costPerMonth"].values)
+            before = {"control": restarted, "baseline": before, "neither": after}[control.cost_against]
         rises = after - before
         noise = _STANDARD_ERRORS * rises.std(ddof=1) / np.sqrt(len(rises))
         self.low, self.high = rises.mean() - noise, rises.mean() + noise
