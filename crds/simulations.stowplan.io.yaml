@@ -5038,6 +5038,10 @@ spec:
                         additionalProperties:
                           type: string
                         maxProperties: 16
+                      peak:
+                        description: 'With a duration of 24h or more, also judge changes and drills at the usual peak of the
+                          last 14 days. Default: true.'
+                        type: boolean
                   drills:
                     description: Drills to run on the baseline, and on spec.change, as `stowplan drill` does.
                     type: array
