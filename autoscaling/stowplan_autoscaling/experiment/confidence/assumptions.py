@@ -20,9 +20,8 @@ from stowplan_autoscaling.supply.pools import SPOT
 from stowplan_autoscaling.text.durations import seconds
 from stowplan_autoscaling.text.terms import Term, field_advice
 
-from .manifests import manifest_notes
-
 from .boot_time import boot_time_notes
+from .manifests import manifest_notes
 
 if TYPE_CHECKING:
     from stowplan_autoscaling.experiment.judging.ranking import Bands
