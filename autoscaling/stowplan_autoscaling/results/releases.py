@@ -85,8 +85,11 @@ class AfterReleases(ReportPart, frozen=True, kw_only=True):
 
     @property
     def places_pods(self) -> bool:
-        """Return whether the profile gives a node to pods that are Pending today, more often than rollouts alone."""
-        return any(workload.after > workload.before for workload in self.pending)
+        """Return whether pods that are Pending today owe a node to the profile in at least half of the runs.
+
+        A smaller lead can be chance, since rollouts alone move pods too.
+        """
+        return any(workload.after - workload.before >= workload.runs / 2 for workload in self.pending)
 
     @property
     def rise(self) -> float:
