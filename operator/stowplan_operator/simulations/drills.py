@@ -36,7 +36,8 @@ def with_drills(outcome: Outcome, report: DrillReport | None, *, is_gate: bool, 
     if outcome.verdict != PASSED or not tripped(report.statuses(), ("worse", NOT_EVALUATED)):
         return outcome
     reasons = [
-        f"the drill {each.title} gets worse ({each.before.status} before, now {each.status}): {each.summary}"
+        f"the drill {each.title} gets worse ({_earlier_status(each) or 'not drilled'} before, now {each.status}): "
+        f"{each.summary}"
         for each in drills
         if each.before is not None and each.before.is_worse
     ]
@@ -46,6 +47,11 @@ def with_drills(outcome: Outcome, report: DrillReport | None, *, is_gate: bool, 
     return msgspec.structs.replace(outcome, verdict=FAILED, message=f"{outcome.message} {sentence(reasons[0])}")
 
 
+def _earlier_status(drill: DrillResult) -> str | None:
+    """Return the status without the change, or None if the baseline had no such drill."""
+    return drill.before.status if drill.before is not None and drill.before.was_drilled else None
+
+
 def _status_of(drill: DrillResult) -> dict[str, Any]:
     found = {
         "kind": drill.kind,
@@ -53,7 +59,7 @@ def _status_of(drill: DrillResult) -> dict[str, Any]:
         "status": drill.status,
         "summary": one_line(drill.summary)[:1000],
         "candidate": None if drill.before is None else drill.candidate,
-        "before": None if drill.before is None else drill.before.status,
+        "before": _earlier_status(drill),
         "fix": one_line(drill.fixes[0].text)[:1000] if drill.fixes else None,
         "durationSeconds": None if drill.duration_seconds is None else round(drill.duration_seconds),
         "headroom": None if drill.headroom is None else f"{drill.headroom:g}",
