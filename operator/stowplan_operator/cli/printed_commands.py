@@ -8,11 +8,13 @@ from contextlib import suppress
 from typing import TYPE_CHECKING, Any, Final, Literal
 
 import click
+from click.core import ParameterSource
 
 from stowplan_autoscaling.inputs.errors import InputError
 from stowplan_autoscaling.text.kubectl import UNKNOWN_CONTEXT
 from stowplan_operator.api.contexts import local_contexts
 
+from .application import BadInput
 from .example import RECORDING, example_directory
 from .options.repeating import repeated_options, spelled_options
 from .options.settings import announce_settings
@@ -53,6 +55,7 @@ class PrintedCommands:
             with suppress(InputError):
                 self._given = Recording(options["snapshot"])
                 self.context = self._context_of(self._given)
+            self._check_settings(options["snapshot"])
         return inputs_of(options)
 
     def keep(self, path: str) -> bool:
@@ -125,3 +128,13 @@ class PrintedCommands:
         if not matching or self.context in matching:
             return self.context
         return matching[0] if len(matching) == 1 else None
+
+    def _check_settings(self, recording: str) -> None:
+        """Raise BadInput if a recording would get the prices or the scheduler of another context."""
+        named = self._ctx.params["context"]
+        sources = map(self._ctx.get_parameter_source, _BESIDE_RECORDING)
+        if self.context != named and ParameterSource.DEFAULT_MAP in sources:
+            raise BadInput(
+                f"--context: {recording} was recorded from another server than that of {named}, so the settings for "
+                f"{named} do not fit it. Name {self.context or 'its own context'}, or leave out --context"
+            )

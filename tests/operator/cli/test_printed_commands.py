@@ -74,6 +74,16 @@ def test_a_recording_gets_the_one_context_of_its_server(host, given, context):
     assert commands_of(f"--snapshot {kept_recording(host)} {given}").kubectl_options()[:2] == ["--context", context]
 
 
+def test_a_recording_does_not_get_the_prices_of_another_context(monkeypatch):
+    Path("settings.yaml").write_text("contexts: {prod: {prices: prod.csv}, staging: {prices: staging.csv}}")
+    monkeypatch.setenv("STOWPLAN_CONFIG", "settings.yaml")
+    recording = kept_recording("staging")
+    refused = invoke("plan", "--snapshot", recording, "--context", "prod", code=2)
+    assert "the settings for prod do not fit it. Name staging, or leave out --context" in refused.stderr
+    for harmless in ("", "--context staging", "--context prod --prices own.csv"):
+        assert commands_of(f"--snapshot {recording} {harmless}").context == "staging"
+
+
 def test_an_anonymized_recording_does_not_identify_its_server():
     assert Recording(kept_recording("staging", anonymize=True)).server_digest == ""
 
