@@ -15,6 +15,7 @@ from stowplan_autoscaling.experiment.confidence.coverage import report_of
 from stowplan_autoscaling.experiment.judging.fault_rules import SEVERITY
 from stowplan_autoscaling.experiment.peak.checking import absence_note
 from stowplan_autoscaling.experiment.peak.levels import read_levels
+from stowplan_autoscaling.experiment.peak.unreplayed import single_peak_notes
 from stowplan_autoscaling.inputs.errors import InputError, shown
 from stowplan_autoscaling.inputs.keys import Key
 from stowplan_autoscaling.kernel import SECOND
@@ -97,6 +98,7 @@ class Rehearsal:
         levels = read_levels(self.first)
         if levels is None:
             return
+        self._notes += single_peak_notes(levels, levels.workloads)
         if levels.absence:
             self._notes.append(absence_note(levels))
         elif (lending := lending_for_drills(levels, self.first)) is not None:

@@ -30,7 +30,7 @@ if TYPE_CHECKING:
 def lending_for_drills(levels: Levels, today: LoadedSimulation) -> Lending | None:
     """Return the load of the usual peak, or None if the window is about as busy, with its Jobs and queues."""
     scaling = Scaling(today)
-    peaks = cpu_peaks(levels, filter(scaling.lends_load, scaling.usage))
+    peaks = cpu_peaks(levels, filter(scaling.lends_cpu, scaling.usage))
     if not peaks.is_above_window:
         return None
     lending = Lending(levels, scaling, peaks.usual_at)

@@ -49,7 +49,7 @@ class PeakFindings:
             candidates=tuple(self._with_causes(candidate, report.seeds) for candidate in report.candidates),
             notes=(*self.notes, *report.notes),
             assumptions=(*texts, *report.assumptions),
-            premises=(*texts, *report.premises),
+            premises=(*(note.text for note in self.notes if note.is_decisive), *report.premises),
         )
 
     def _with_causes(self, candidate: CandidateReport, seeds: tuple[int, ...]) -> CandidateReport:

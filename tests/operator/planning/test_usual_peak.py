@@ -44,6 +44,12 @@ def shop():
     return TwoWeeks().app("web", on_weekdays(2.0, 0.4), scaler={}).app("api", 0.2)
 
 
+def with_quota(weeks):
+    meta = {"name": "cpu", "namespace": NAMESPACE}
+    weeks.cluster.add({"apiVersion": "v1", "kind": "ResourceQuota", "metadata": meta, "spec": {"hard": {"cpu": "10"}}})
+    return weeks
+
+
 def harmed(found):
     return {ruling.workload for ruling in found.rulings if ruling.blocks}
 
@@ -142,9 +148,30 @@ def test_growth_must_fit_beside_the_peak_of_its_neighbours(at_peak, replicas, ha
 
 @pytest.mark.parametrize(("cores", "harms"), [(3, {WEB}), (8, set())])
 def test_a_quota_must_hold_the_peak_of_its_namespace(at_peak, cores, harms):
-    weeks, meta = shop(), {"name": "cpu", "namespace": NAMESPACE}
-    weeks.cluster.add({"apiVersion": "v1", "kind": "ResourceQuota", "metadata": meta, "spec": {"hard": {"cpu": "10"}}})
+    weeks = with_quota(shop())
     assert harmed(at_peak(weeks, f"resourcequota/cpu:spec.hard.cpu={cores}")) == harms
+
+
+def test_a_steady_neighbour_does_not_hide_the_replicas_of_a_peak(at_peak):
+    weeks = (
+        TwoWeeks()
+        .app("web", on_weekdays(1.0, 0.5), scaler={})
+        .app("big", 6.0, pods=3, replicas=3, scaler={"maxReplicas": 3})
+    )
+    assert WEB in harmed(at_peak(with_quota(weeks), "resourcequota/cpu:spec.hard.cpu=3"))
+
+
+@pytest.mark.parametrize(("cores", "has_harm"), [(2, True), (8, False)])
+def test_a_quota_must_hold_the_usual_replicas_of_a_workload_that_lends_no_load(at_peak, cores, has_harm):
+    weeks = TwoWeeks().app("web", 0.2, replicas=on_weekdays(8, 2), scaler={"metrics": [REQUESTS]})
+    assert at_peak(with_quota(weeks), f"resourcequota/cpu:spec.hard.cpu={cores}").has_harm == has_harm
+
+
+def test_a_single_peak_is_named_for_a_shared_setting(at_peak):
+    weeks = TwoWeeks().app("web", on_weekdays(2.0, 0.4), scaler={}, since=END - 3 * DAY)
+    found = at_peak(with_quota(weeks), "resourcequota/cpu:spec.hard.cpu=3")
+    assert is_clean(found)
+    assert [note.code for note in found.notes] == ["single-peak"]
 
 
 def test_harm_says_if_the_workload_was_released_since_its_peak(at_peak):

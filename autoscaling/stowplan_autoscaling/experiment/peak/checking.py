@@ -5,7 +5,6 @@ from __future__ import annotations
 from collections.abc import Collection, Iterator, Mapping
 from typing import TYPE_CHECKING, Final
 
-import numpy as np
 from msgspec.structs import replace
 
 from stowplan_autoscaling.experiment.confidence.coverage import changes_of
@@ -24,10 +23,10 @@ from stowplan_autoscaling.text.terms import Term
 
 from .choosing import Sharing, common_peak, own_peak, steepest_rise
 from .lending import Lending, PeakTimes
-from .levels import HOUR, STEP, Levels, read_levels, unpacked
+from .levels import HOUR, STEP, Levels, read_levels
 from .running import PeakRun, PeakRunner
 from .scaling import Scaling
-from .unreplayed import UnreplayedPeaks
+from .unreplayed import UnreplayedPeaks, single_peak_notes
 
 if TYPE_CHECKING:
     from stowplan_autoscaling.experiment.comparison import ComparisonReport, Ruling
@@ -110,8 +109,11 @@ class PeakCheck:
                 peaks.append(peak)
         for peak in peaks:
             if not all(map(self._is_harmful, self._sides)):
-                run = PeakRun(whole, Lending(levels, today, peak))
-                self._keep(runner, run, runner.compared(run), {})
+                # A workload whose own run was undecided brings its peak of memory, which may be at other hours.
+                undecided = (item for alone in self._undecided for item in alone.lending.own.items())
+                own = {name: PeakTimes(peak, times.memory) for name, times in undecided if times.memory}
+                run = PeakRun(whole, Lending(levels, today, peak, own))
+                self._keep(runner, run, runner.compared(run), own)
                 self._replayed.append(ReplayedPeak(at=peak))
 
     def findings(self) -> PeakFindings:
@@ -120,7 +122,10 @@ class PeakCheck:
         shown = sorted({workload for edited in self._edited.values() for workload in edited if levels.of(workload).cpu})
         if any(not peak.workload for peak in self._replayed):
             shown = []
-        found.notes = list(dict.fromkeys(found.notes))[:_MOST_NOTES]
+        if self._sharers or any(changes.is_cluster_wide for changes in self._changes.values()):
+            found.notes += single_peak_notes(levels, levels.workloads)
+        notes = dict.fromkeys(found.notes)
+        found.notes = [replace(own, is_decisive=place < _MOST_NOTES) for place, own in enumerate(notes)]
         found.summary = replace(
             week_of(levels), is_checked=not levels.absence, replayed=tuple(self._replayed), workloads=tuple(shown),
             candidates=tuple(sorted(self._effective)), cores=_hourly_cores(levels, shown or levels.workloads),
@@ -218,7 +223,5 @@ def _is_about_memory(ruling: Ruling) -> bool:
 
 def _hourly_cores(levels: Levels, workloads: Collection[str]) -> tuple[float | None, ...]:
     """Return the highest CPU of some workloads together in each hour, or None for an hour without any."""
-    total = np.zeros(len(levels.times))
-    for name in workloads:
-        total += np.nan_to_num(unpacked(levels.of(name).cpu))
+    total = levels.recorded_cpu(workloads)
     return tuple(round(cores, 3) or None for cores in total.reshape(-1, HOUR // STEP).max(axis=1).tolist())

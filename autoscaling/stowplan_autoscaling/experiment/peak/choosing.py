@@ -8,11 +8,12 @@ from typing import TYPE_CHECKING, Final
 
 import numpy as np
 
-from stowplan_autoscaling.experiment.pricing.placement import Placement, size_of
+from stowplan_autoscaling.experiment.pricing.placement import CPU, Placement, size_of
 from stowplan_autoscaling.experiment.pricing.recorded import RecordedCluster
 from stowplan_autoscaling.experiment.small_run import rules
 from stowplan_autoscaling.experiment.small_run.room import SpareCapacity
 from stowplan_autoscaling.inputs.keys import REPLICATED, Key
+from stowplan_autoscaling.loading.dumps.rebuilding import replicas_of
 from stowplan_autoscaling.loading.queries.limits import limits_of
 
 from .lending import LEAST_JUMP, Lending, PeakTimes
@@ -36,9 +37,10 @@ def cpu_peaks(levels: Levels, workloads: Iterable[str]) -> Peaks:
 def lower_maximum(today: Scaling, after: Scaling, workload: str) -> int | None:
     """Return the most replicas that a change allows an autoscaled workload, if that is fewer than today."""
     old, new = today.bounds.get(workload), after.bounds.get(workload)
-    if old is None or new is None or old.most is None or new.most is None:
+    if old is None or old.most is None or workload not in after.placement.workloads:
         return None
-    return new.most if new.most < old.most else None
+    most = replicas_of(after.placement.workloads[workload]) if new is None else new.most
+    return most if most and most < old.most else None
 
 
 def own_peak(levels: Levels, today: Scaling, after: Scaling, workload: str) -> PeakTimes | None:
@@ -50,7 +52,7 @@ def own_peak(levels: Levels, today: Scaling, after: Scaling, workload: str) -> P
     memory = {container: peaks.usual_at for container, peaks in of_memory.items() if peaks.usual > peaks.window}
     cpu, most = levels.peaks(unpacked(own.cpu), reached=_REACHED), lower_maximum(today, after, workload)
     needed_more = most is not None and levels.peaks(unpacked(own.replicas)).usual > most
-    if cpu.is_above_window or (needed_more and cpu.usual > cpu.window):
+    if today.lends_cpu(workload) and (cpu.is_above_window or (needed_more and cpu.usual > cpu.window)):
         return PeakTimes(cpu.usual_at, memory)
     limits = lower_memory_limits(today, after, workload)
     for container, peaks in of_memory.items():
@@ -86,13 +88,20 @@ def lower_memory_limits(today: Scaling, after: Scaling, workload: str) -> dict[s
 def common_peak(levels: Levels, today: Scaling, workloads: Collection[str]) -> int | None:
     """Return when some workloads together have their usual peak, or None if the window shows as much.
 
-    The autoscaled ones decide first, since only they take more room under more load.
+    The autoscaled ones decide first, since only they take more room under more load. Any further replica may pass a
+    limit, even if a large and steady neighbour keeps the rise of the CPU small.
     """
-    lending = [name for name in workloads if today.lends_load(name)]
-    for deciding in (filter(today.is_autoscaled, lending), lending):
-        if (peaks := cpu_peaks(levels, deciding)).is_above_window:
-            return peaks.usual_at
-    return None
+    lending = [name for name in workloads if today.lends_cpu(name)]
+    if (of_scaled := cpu_peaks(levels, filter(today.is_autoscaled, lending))).is_above_window:
+        return of_scaled.usual_at
+    requested = np.zeros(len(levels.times))
+    for name in sorted(today.bounds.keys() & today.placement.workloads.keys() & set(workloads)):
+        millicores = max(round(1000 * size_of(today.placement.pod(name))[CPU]), 1)
+        requested += millicores * np.nan_to_num(levels.recurring(levels.of(name).replicas))
+    of_requests, of_all = levels.peaks(requested), cpu_peaks(levels, lending)
+    if of_requests.usual > of_requests.window:
+        return of_requests.usual_at
+    return of_all.usual_at if of_all.is_above_window else None
 
 
 class Sharing:

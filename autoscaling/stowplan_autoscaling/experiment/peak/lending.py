@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Iterator, Mapping
 from dataclasses import replace
+from functools import cached_property
 from typing import TYPE_CHECKING, Final, NamedTuple
 
 import msgspec
@@ -11,7 +12,7 @@ import numpy as np
 
 from stowplan_autoscaling.demand.worst_pod import busiest_load
 from stowplan_autoscaling.experiment.small_run.cutting import node_start
-from stowplan_autoscaling.inputs.keys import REPLICATED, Key
+from stowplan_autoscaling.inputs.keys import REPLICATED
 from stowplan_autoscaling.kernel import MINUTE, SECOND
 from stowplan_autoscaling.loading.demand.loads import Clock, load_of
 from stowplan_autoscaling.loading.demand.recording import Recorded
@@ -35,6 +36,7 @@ _SECONDS: Final = np.arange(0, LENGTH, STEP, dtype=np.float64)
 _FINE_SECONDS: Final = np.arange(0, LENGTH, 30, dtype=np.float64)
 _TIME_TO_GROW: Final = 10 * MINUTE
 """Before a run begins, the cluster gets this long and two starts of a node to reach the size of its first load."""
+_LONGEST_SETTLE: Final = 6 * HOUR * SECOND
 _BELOW_LIMIT: Final = 0.99
 LEAST_JUMP: Final = 1.5
 _SUDDEN: Final = 0.9
@@ -58,17 +60,25 @@ class Lending:
     def __init__(
         self, levels: Levels, today: Scaling, peak: int, own: Mapping[str, PeakTimes] | None = None, lead: int = HOUR
     ) -> None:
-        self._levels, self._today, self._own, self._lead = levels, today, own or {}, lead
+        self._levels, self._today, self.own, self._lead = levels, today, own or {}, lead
         self.peak, self.start = peak, peak - lead
         self.offset = (self.start - levels.window_start) % DAY
         """The second of the window that has the same time of day as the start."""
         spec = today.loaded.spec
-        self._settle = spec.settle + _TIME_TO_GROW + 2 * node_start(spec)
         self._window_clock = replace(Clock.of(spec, Files(today.loaded.source)), load_factors={}, faults=())
+
+    @cached_property
+    def _settle(self) -> int:
+        """The nanoseconds before the run. A StatefulSet starts its pods one by one, and then replaces them so."""
+        today, spec = self._today, self._today.loaded.spec
+        ordered = [workload.described for workload in today.loaded.of("StatefulSet")]
+        pods = max((int(self.replicas(today, name)[0]) for name in ordered if today.is_autoscaled(name)), default=0)
+        # The fit makes spec.settle at least twice as long as the slowest start.
+        return min((1 + pods) * spec.settle, _LONGEST_SETTLE) + _TIME_TO_GROW + 2 * node_start(spec)
 
     def from_peak(self) -> Lending:
         """Return the same load for a short run, which has to begin at the peak."""
-        return Lending(self._levels, self._today, self.peak, self._own, lead=0)
+        return Lending(self._levels, self._today, self.peak, self.own, lead=0)
 
     def lent(self, loaded: LoadedSimulation) -> LoadedSimulation:
         """Return one side of a comparison under this load, with its workloads at rest when the run begins."""
@@ -88,6 +98,10 @@ class Lending:
         scaled = (name for name, workload in side.placement.workloads.items() if workload.kind in REPLICATED)
         replicas = {name: self.replicas(side, name) for name in scaled}
         changes = (*self._first_replicas(side, replicas), *self._one_off_pods(loaded))
+        for name in replicas.keys() & self._today.bounds.keys():
+            if not self._is_lent(name):
+                # It lends no load, but the rebuilt cluster must still hold the replicas that it had.
+                replicas[name] = np.maximum(replicas[name], self._recorded_replicas(name, self.peak))
         return replace(
             loaded,
             simulation=loaded.simulation.model_copy(update={"spec": spec}),
@@ -117,7 +131,7 @@ class Lending:
         return self._today.lends_load(workload) and bool(self._levels.of(workload).cpu)
 
     def _times_of(self, workload: str) -> PeakTimes:
-        return self._own.get(workload, PeakTimes(self.peak))
+        return self.own.get(workload, PeakTimes(self.peak))
 
     def _around(self, level: Floats, peak: int) -> Floats:
         return np.interp(peak - self._lead + _SECONDS, self._levels.times, self._levels.filled(level))
@@ -130,8 +144,7 @@ class Lending:
 
     def _load(self, workload: str, peak: int) -> Floats:
         """Return the cores of each step, less what the pods of that day used by merely running."""
-        if Key.parse(workload).kind == "DaemonSet":
-            # The fit counts all of its CPU as idle, since its work grows with the nodes.
+        if not self._today.lends_cpu(workload):
             return np.zeros(len(_SECONDS))
         cores = self._around(self._levels.recurring(self._levels.of(workload).cpu), peak)
         return np.maximum(cores - self._today.usage[workload].idle_cpu * self._recorded_replicas(workload, peak), 0.0)

@@ -108,6 +108,13 @@ class Levels(msgspec.Struct, kw_only=True):
         values = unpacked(level)
         return np.minimum(values, self.peaks(values).recurring)
 
+    def recorded_cpu(self, workloads: Iterable[str]) -> Floats:
+        """Return the cores that some workloads used together, with 0 where none is recorded."""
+        total = np.zeros(len(self.times))
+        for name in workloads:
+            total += np.nan_to_num(unpacked(self.of(name).cpu))
+        return total
+
     def total_cpu(self, workloads: Iterable[str]) -> Floats:
         """Return the recurring cores of some workloads together. Each has the window's highest before it existed."""
         total = np.zeros(len(self.times))

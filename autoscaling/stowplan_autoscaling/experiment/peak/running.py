@@ -143,7 +143,9 @@ class PeakRunner:
             read_series(self._first_folder(run, name), LENGTH, run.workloads) for name in (window.baseline, candidate)
         )
         today, after = RecordedCluster(Placement(window.first)), Placement(window.loaded[candidate])
-        return any(RunRules(today, after, changes, old, new).objections_to_verdict(()))
+        rules = RunRules(today, after, changes, old, new)
+        has_more_pods = any(new[name].pods.max() > old[name].pods.max() for name in run.workloads)
+        return any(rules.objections_to_verdict(())) or (has_more_pods and any(rules.objections_to_room()))
 
     def with_tried_fixes(self, run: PeakRun, report: ComparisonReport) -> ComparisonReport:
         """Return a comparison whose fixes have run under the load of the peak itself."""

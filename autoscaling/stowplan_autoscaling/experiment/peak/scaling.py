@@ -44,13 +44,17 @@ class Scaling:
         return workload in self._metrics and workload in self.bounds
 
     def lends_load(self, workload: str) -> bool:
-        """Return whether a workload's recorded CPU is a load that a run can be given on its own."""
+        """Return whether a workload's recorded usage is a load that a run can be given on its own."""
         usage = self.usage.get(workload)
         if usage is None or usage.metrics or workload in self._workers or workload not in self.placement.workloads:
             return False
         if workload in self.bounds:
             return self.is_autoscaled(workload)
         return replicas_of(self.placement.workloads[workload]) > 0
+
+    def lends_cpu(self, workload: str) -> bool:
+        """Return whether that load includes CPU. The fit gives each pod of a DaemonSet its mean, as idle CPU."""
+        return self.lends_load(workload) and self.placement.workloads[workload].kind != "DaemonSet"
 
     def follows_cpu(self, workload: str) -> bool:
         """Return whether nothing but CPU decides a workload's replicas."""

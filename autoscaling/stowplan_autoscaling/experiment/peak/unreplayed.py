@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterator
+from collections.abc import Iterable, Iterator
 from math import ceil
 from typing import TYPE_CHECKING, Final, NamedTuple
 
@@ -48,7 +48,7 @@ class UnreplayedPeaks:
 
     def __init__(self, levels: Levels, today: Scaling, after: Scaling, workload: str) -> None:
         self._levels, self._workload, self._candidate = levels, workload, after.loaded.candidate
-        own = levels.of(workload)
+        own, self._lends_cpu = levels.of(workload), today.lends_cpu(workload)
         is_lent = today.lends_load(workload) and bool(own.cpu)
         self._limits = [
             _Limit(limit, levels.peaks(unpacked(own.memory[container])), is_memory=True, is_replayed=is_lent)
@@ -75,8 +75,10 @@ class UnreplayedPeaks:
 
     def cautions(self) -> Iterator[Ruling]:
         """Yield a side effect for each new limit that only a single peak has passed."""
-        first_hours = unpacked(self._levels.of(self._workload).replicas)[: DAY // STEP]
-        may_be_weekly = not np.nan_to_num(first_hours).any()
+        own = self._levels.of(self._workload)
+        # A workload that scales to zero may have had no pod at first, but in two weeks it had one on a weekday.
+        is_new = np.isnan(unpacked(own.cpu)[: 3 * DAY // STEP]).all()
+        may_be_weekly = is_new or np.isnan(unpacked(own.replicas)[: DAY // STEP]).all()
         for limit in self._limits:
             peaks = limit.peaks
             if not peaks.recurring <= limit.value < peaks.highest or not (limit.is_memory or may_be_weekly):
@@ -91,9 +93,24 @@ class UnreplayedPeaks:
             )  # fmt: skip
 
     def notes(self) -> Iterator[Note]:
-        """Yield a note about a higher peak of CPU that came once, or has ended."""
+        """Yield a note about each higher peak of CPU that no run has."""
+        yield from single_peak_notes(self._levels, [self._workload], self._workload)
         peaks = self._levels.peaks(unpacked(self._levels.of(self._workload).cpu))
-        if peaks.highest > max(CLEARLY_MORE * peaks.recurring, peaks.recurring + _LEAST_CORES):
-            used = f"on {day_and_time(peaks.highest_at)}, {self._workload} used {peaks.highest:.3g} cores"
-            usual = f"its usual peak is {peaks.recurring:.3g}, so that load was not replayed"
-            yield note("single-peak", used, usual, is_decisive=True)
+        if not self._lends_cpu and _is_clearly_more(peaks.usual, peaks.window) and not any(self.gaps()):
+            busier = f"{self._workload} is usually busier than in the window, as on {day_and_time(peaks.usual_at)}"
+            yield note(
+                "peak-not-lent", busier, f"only a replay of that day ({Term.END}) has that load", is_decisive=True
+            )
+
+
+def single_peak_notes(levels: Levels, workloads: Iterable[str], subject: str = "the workloads") -> Iterator[Note]:
+    """Yield a note if some workloads together had a higher peak of CPU that came once, or has ended."""
+    peaks = levels.peaks(levels.recorded_cpu(workloads))
+    if _is_clearly_more(peaks.highest, peaks.recurring):
+        used = f"on {day_and_time(peaks.highest_at)}, {subject} used {peaks.highest:,.1f} cores"
+        usual = f"the usual peak is {peaks.recurring:,.1f}, so that load was not replayed"
+        yield note("single-peak", used, usual, is_decisive=True)
+
+
+def _is_clearly_more(cores: float, other: float) -> bool:
+    return cores > max(CLEARLY_MORE * other, other + _LEAST_CORES)

@@ -17,7 +17,7 @@ def replayed_sentences(report: ComparisonReport) -> str:
         return ""
     window = f"The figures are of the {in_words(report.duration)} from {day_and_time(peak.window_start)}."
     if not peak.replayed:
-        return f"{window} No higher usual peak was found to replay."
+        return f"{window} No usual peak was replayed beside it."
     own = [replayed for replayed in peak.replayed if replayed.workload]
     places = [f"the cluster ({day_and_time(replayed.at)})" for replayed in peak.replayed if not replayed.workload]
     count = len({replayed.workload for replayed in own})
