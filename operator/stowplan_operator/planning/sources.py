@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import os
+import re
 import time
 from collections.abc import Callable, Mapping, Sequence
 from dataclasses import dataclass, field, replace
@@ -52,6 +53,7 @@ from .question import DEFAULT_LOOKBACK
 
 NOT_FOUND: Final = "no Prometheus was found. Name it with --prometheus-url or --prometheus-service"
 _NO_RECORDED_LEVELS: Final = "the recording lacks them. `stowplan snapshot --history 24h` records two weeks of load"
+_CLUSTER_IN_CONTEXT: Final = re.compile(r"(?:arn:.*:cluster/|gke_.*_)([\w-]+)")
 SHORTEST_HISTORY: Final = 300
 LONGEST_HISTORY: Final = 31 * 86_400
 DEFAULT_HISTORY: Final = 86_400
@@ -104,14 +106,15 @@ class Sources:
 
     @property
     def cluster_name(self) -> str:
-        """Return what reports call the cluster: its file without extensions, or its kubeconfig context."""
+        """Return what reports call the cluster: its file without extensions, or the cluster's name in its context."""
         if self.recording is not None and self.recording.is_generated:
             return "Example cluster"
         if self.snapshot is not None:
             return Path(self.snapshot.removesuffix(".gz")).stem
         context = self.connection.context if self.connection else None
-        # An EKS context is an ARN, which ends with the cluster's name.
-        return (context or "").rpartition(":cluster/")[2]
+        # Others read a report, and a context may hold an account, a project or a user.
+        named = _CLUSTER_IN_CONTEXT.fullmatch(context or "")
+        return named[1] if named else ""
 
     def read_cluster(self, report: Report = silent) -> Cluster:
         """Reads the snapshot file, or lists the cluster without one. Raises InputError, SnapshotError."""

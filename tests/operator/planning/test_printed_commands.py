@@ -1,5 +1,7 @@
 """A finding names the rule that binds, and its printed command removes the symptom without harm."""
 
+from types import SimpleNamespace
+
 import pytest
 
 from stowplan_autoscaling.cosim import Run
@@ -8,7 +10,7 @@ from stowplan_autoscaling.resources import load_simulation
 from stowplan_autoscaling.results import NullSink
 from stowplan_autoscaling.results.findings.edits import set_argument
 from stowplan_autoscaling.spec.timeline import PodTemplate
-from stowplan_operator.planning import Inputs, Proposal, plan
+from stowplan_operator.planning import Inputs, Proposal, Sources, plan
 from stowplan_operator.planning.proposal.change import ProposedChange
 from support import job_pods
 from support.drill_clusters import ZONE, Cluster
@@ -150,3 +152,11 @@ def test_the_fix_for_a_changed_node_group_starts_from_the_changed_value(tmp_path
     after = plan(inputs, str(tmp_path / "out"), Proposal(sets=[set_argument(edit) for edit in first.edits]), seeds=1)
     assert [found.text for found in after.candidates[1].findings if found.cost.waiting_seconds] == []
     assert after.rulings_of("proposed", "harm") == []
+
+
+@pytest.mark.parametrize(
+    ("context", "name"),
+    [("arn:aws:eks:eu-west-1:123456789012:cluster/shop", "shop"), ("gke_project_us-east1_shop", "shop"), ("me@x", "")],
+)
+def test_a_report_gets_no_context_but_at_most_the_name_of_the_cluster(context, name):
+    assert Sources(connection=SimpleNamespace(context=context), start=0, end=0).cluster_name == name
