@@ -1,12 +1,14 @@
 """What an answer says about the bill, on made-up costs of two seeds. The untouched cluster costs 700."""
 
+from types import SimpleNamespace
+
 import pytest
 
 from stowplan_autoscaling.experiment.comparison import Control
 from stowplan_autoscaling.experiment.judging.statistics import band, paired
 from stowplan_autoscaling.experiment.judging.subject import Subject
 from stowplan_autoscaling.experiment.wording.parts import MONTHLY, ranking_table
-from stowplan_autoscaling.experiment.wording.payback import _cost
+from stowplan_autoscaling.experiment.wording.payback import _cost, _costs, _measured
 from stowplan_autoscaling.experiment.wording.restarts import bill_sentences, surge_advice
 
 from .made_comparisons import candidate, comparison, metric
@@ -45,3 +47,16 @@ def test_a_table_has_the_cost_of_the_runs():
 @pytest.mark.parametrize(("restarted", "saving"), [([800, 800], 100), ([900, 900], 0), ([1000, 1000], 0)])
 def test_the_surge_nodes_of_a_rollback_are_no_payback(restarted, saving):
     assert _cost(subject_of(restarted, [900, 900], "baseline").report).median == saving
+
+
+@pytest.mark.parametrize(("restarted", "outcome"), [([800, 800], "MayPay"), ([700, 900], "NoClearEffect")])
+def test_a_payback_is_only_as_sure_as_its_own_part_of_the_bill(restarted, outcome):
+    report = subject_of(restarted, [900, 900], "baseline").report
+    assert _measured(report, _cost(report)).outcome == outcome
+
+
+@pytest.mark.parametrize(("restarted", "amounts"), [([800, 800], ["800 USD", "900 USD"]), ([1000, 1000], [])])
+def test_a_payback_lists_only_costs_of_runs(restarted, amounts):
+    report = subject_of(restarted, [900, 900], "baseline").report
+    lines = _costs(report, SimpleNamespace(predicted_saving=None), _cost(report))
+    assert [line.split(": ")[1] for line in lines] == amounts

@@ -11,6 +11,7 @@ from msgspec.structs import replace
 from stowplan_autoscaling.experiment.amounts import counted, money, share_of
 from stowplan_autoscaling.experiment.comparison import CandidateReport, ComparisonReport, Difference
 from stowplan_autoscaling.experiment.judging.case import LEAST_SAVING
+from stowplan_autoscaling.experiment.judging.statistics import Weight, weigh
 from stowplan_autoscaling.experiment.judging.subject import Subject
 from stowplan_autoscaling.inputs.formats.amounts import HOURS_PER_MONTH
 from stowplan_autoscaling.results.undo import UndoReport
@@ -90,7 +91,12 @@ def _cost(report: ComparisonReport) -> Difference | None:
     cost, costs = subject.difference(parts.MONTHLY), subject.restart_costs
     if cost is None or costs is None or not subject.bill_overrules_control:
         return cost
-    return replace(cost, median=min(cost.median, max(costs.own.median, 0.0)))
+    saving = max(costs.own.median, 0.0)
+    if cost.median <= saving:
+        return cost
+    # That the bill surely rises does not prove the part of it that the rollout leaves unexplained.
+    is_sure = weigh(costs.own) is Weight.REAL
+    return replace(cost, median=saving, outcome=cost.outcome if is_sure else "no difference")
 
 
 def _obstacle(report: ComparisonReport, without: CandidateReport, cost: Difference | None) -> str:
@@ -132,14 +138,21 @@ def _with_change(report: ComparisonReport) -> float:
     effect = report.candidates[-1].after_releases
     if effect is not None and effect.sets_cost and effect.before is not None:
         return effect.before.monthly_cost
-    return Subject(report, report.candidates[-1]).reference.metrics[parts.MONTHLY].median
+    subject = Subject(report, report.candidates[-1])
+    is_beyond_rollout = _cost(report) != subject.difference(parts.MONTHLY)
+    side = subject.restarted if is_beyond_rollout else subject.reference
+    return side.metrics[parts.MONTHLY].median
+
+
+def _is_hidden_by_rollout(report: ComparisonReport, cost: Difference) -> bool:
+    return not cost.median and Subject(report, report.candidates[-1]).bill_overrules_control
 
 
 def _measured(report: ComparisonReport, cost: Difference) -> Payback:
     without = _with_change(report) + cost.median
     amount = f"{money(abs(cost.median), report.currency)} a month{_share(cost.median, without)}"
     effect = f"saves {amount}" if cost.median > 0 else f"costs {amount} more"
-    if not cost.median and Subject(report, report.candidates[-1]).bill_overrules_control:
+    if _is_hidden_by_rollout(report, cost):
         text = "The runs cannot tell the change's effect on the cost from that of a rollout."
         return Payback("NoClearEffect", Verdict([text], Cell("no difference")), 0.0)
     if not cost.median:
@@ -165,7 +178,7 @@ def _costs(report: ComparisonReport, undo: UndoReport, cost: Difference | None) 
         for total in report.backtest.totals:
             if total.name == "cost":
                 lines.append(f"recorded: {money(total.recorded * _MONTH / report.backtest.duration, report.currency)}")
-    if cost is not None:
+    if cost is not None and not _is_hidden_by_rollout(report, cost):
         monthly = _with_change(report)
         lines.append(f"simulated with the change: {money(monthly, report.currency)}")
         lines.append(f"simulated without the change: {money(monthly + cost.median, report.currency)}")
