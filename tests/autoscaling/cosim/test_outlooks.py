@@ -178,3 +178,13 @@ def test_a_load_update_that_a_watch_event_delays_gives_the_same_metrics(tmp_path
         "metrics": {"housekeeping": {"jitter": 0, "interval": "1s"}, "server": {"phase": phase}},
     }
     compared(tmp_path, simulation)
+
+
+@pytest.mark.parametrize("metric", ["cpu", "memory"])
+def test_a_workload_without_demand_does_not_get_the_usage_of_another(tmp_path, metric):
+    demand = recorded("web", {"ramp": {"start": "0.9", "end": "1.2", "over": "5m"}}, memory="900Mi")
+    scaler = hpa("idle", metrics=[resource(metric, type="Utilization", averageUtilization=50)])
+    simulation = scene(deployment(), deployment("idle"), scaler, demand=[demand], duration="5m", settle="1m")
+    played = compared(tmp_path, simulation)
+    assert played.run.assembly.outlooks.covered > MINUTE
+    assert not played.times("SuccessfulRescale")
