@@ -172,6 +172,8 @@ def test_a_dry_run_refuses_mistakes_and_only_warns_of_what_needs_an_earlier_step
         ([{"apply": [hpa("new", maxReplicas=3)]}], refused),
         ([{"apply": [namespace, hpa("new", maxReplicas=3)]}], warned),
         ([{"apply": [namespace, hpa("new", maxReplica=3)]}], refused),
+        ([{"apply": [namespace], "patch": [named("ServiceAccount", "default", namespace="new")]}], warned),
+        ([{"apply": [named("ConfigMap", "webhook", data={"no spaces": "1"})]}], refused),
         ([{"apply": [load]}], refused),
         ([{"apply": [crd]}, {"apply": [load]}], warned),
     ]:

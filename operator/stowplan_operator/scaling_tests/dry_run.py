@@ -102,8 +102,9 @@ class _DryRun:
         if reply.status != 404:
             is_recreated = path in self._deleted and reply.status in {409, 422}
             # A webhook may read other objects, as KEDA's reads the Deployment of a ScaledObject.
-            return is_recreated or "webhook" in reply.message
-        if path in self._earlier:
+            return is_recreated or ' webhook "' in reply.message
+        comes_with_namespace = (item["kind"], item["metadata"]["name"]) == ("ServiceAccount", "default")
+        if path in self._earlier or comes_with_namespace:
             namespaces = [other["metadata"]["name"] for other in others if other["kind"] == "Namespace"]
             return self._cluster.namespace_of(item) in namespaces
         if any(other["kind"] == item["kind"] for other in others):
