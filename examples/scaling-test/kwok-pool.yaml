@@ -43,9 +43,8 @@ spec:
       equals: 0
       within: 3m
     - name: never more than three nodes
-      query: sum(max by (state) (stowplan_pool_nodes{pool="scaling-test"}))
+      query: sum(max by (state) (stowplan_pool_nodes{pool="scaling-test"})) or vector(0) # A new pool has no series.
       atMost: 3
-      within: 3m # The new pool has no series at first.
       throughout: test
   - name: no pods need no nodes
     patch:
