@@ -129,7 +129,7 @@ def _boot_time(plan: Plan, bands: Bands) -> Iterator[Note]:
     def depends_on_boot(name: str) -> bool:
         if len(bands) == 1:
             return median(name, "unserved") > 0
-        metrics = ("nodesStarted", "waiting.node", "capacityWait")
+        metrics = ("nodesStarted", "waiting.node")
         return any(median(name, metric) > _MORE * median(plan.baseline, metric) for metric in metrics)
 
     if launching := [name for name in bands if median(name, "nodesStarted")]:
