@@ -29,7 +29,7 @@ def test_a_headline_has_at_most_two_sentences_on_two_lines():
         (GivenChange(sets=["hpa/staging/web:max=8"]), "--set hpa/staging/web:max=8 "),
         (GivenChange(sets=["nodegroup/web:max=3"]), "--set nodegroup/web:max=3 "),
         (GivenChange(sets=["hpa/*:max=8"]), "--set 'hpa/*:max=8' "),
-        (GivenChange(sets=["hpa/web:spec.maxReplicas=8"]), "--set hpa/web:spec.maxReplicas=8 "),
+        (GivenChange(sets=["hpa/web:spec.maxReplicas=8"]), ""),
         (None, None),
     ],
 )

@@ -166,7 +166,8 @@ def test_findings_count_no_requests_in_recorded_usage(recorded):
 )
 def test_bad_input_is_one_line(recorded, tmp_path, arguments, text, said):
     (tmp_path / "file.yaml").write_text(text)
-    error = invoke("plan", *recorded, *arguments, "-q", code=2).stderr
+    sources = [] if "--snapshot" in arguments else recorded
+    error = invoke("plan", *sources, *arguments, "-q", code=2).stderr
     assert said in error
     assert SECRET not in error
 

@@ -44,7 +44,7 @@ def simulated(diff, rulings=(), status="worse"):
     cost, old = {"costPerMonth": band(100, 100, 100)}, killed("Deployment shop/legacy")
     report = comparison(
         candidate("today", metrics=cost, findings=(old,)),
-        candidate("lean", metrics=cost, findings=(old, killed(WEB))),
+        candidate("lean", metrics={"costPerMonth": band(110, 110, 110)}, findings=(old, killed(WEB))),
         metrics=(metric("costPerMonth", "USD"),),
         differences=(replace(difference("worse", share=0.1, is_indicative=False), metric="costPerMonth"),),
         review=Review(diff=tuple(diff)),
