@@ -114,6 +114,8 @@ def cluster_with(cluster: RecordedCluster, effects: Iterable[Effect]) -> Recorde
     """Return the cluster in which the workloads have the pods and the requests of their effects."""
     changed = copy(cluster)
     changed.requested = dict(cluster.requested)
+    # The cached holds of the pools follow from the requests.
+    changed.holds = {}
     for effect in effects:
         name, setting = effect.subject.workload.name, effect.setting
         # Replicas leave out the surge of a rollout.
