@@ -8,7 +8,7 @@ from typing import TYPE_CHECKING
 from stowplan_autoscaling.results.notes import Note, note
 from stowplan_autoscaling.spec.node_pools import BootTime
 from stowplan_autoscaling.text.durations import seconds
-from stowplan_autoscaling.text.terms import Term
+from stowplan_autoscaling.text.terms import Term, field_advice
 
 if TYPE_CHECKING:
     from stowplan_autoscaling.loading.load import LoadedSimulation
@@ -18,9 +18,10 @@ def boot_time_notes(loaded: LoadedSimulation, *, is_decisive: bool) -> Iterator[
     """Yield the note on the default boot time, unless the cluster or the user has given another."""
     boot = loaded.spec.provider.boot
     if loaded.pools and boot == BootTime():
+        remedy = f"if yours take longer, set {Term.BOOT_TIME}"
         yield note(
             "boot-time",
             f"a new node is assumed to register {seconds(boot.median / 1e9)} after its launch",
-            remedy=f"if yours take longer, set {Term.BOOT_TIME}",
+            remedy=remedy if is_decisive else field_advice(remedy),
             is_decisive=is_decisive,
         )
