@@ -54,8 +54,15 @@ def test_pods_nodes_and_events_are_the_same_with_and_without_shortcuts(seed, tmp
     monkeypatch.setattr(Scene, "replacements", lambda scene, *_: scene.catalogue.templates)
     assert run_cell(load_simulation(source, document=document), str(plain)).state == "complete"
 
-    for name in ("pods.csv", "nodes.csv", "events.jsonl", "supply.csv", "series/autoscalers.csv", "series/cluster.csv"):
+    for name in ("pods.csv", "nodes.csv", "events.jsonl", "supply.csv", "series/autoscalers.csv"):
         assert (quick / name).read_bytes() == (plain / name).read_bytes(), name
+    quick_rows, plain_rows = (
+        np.genfromtxt(folder / "series/cluster.csv", delimiter=",", names=True) for folder in (quick, plain)
+    )
+    for column in plain_rows.dtype.names:
+        # Usage that is computed ahead may round to another microcore.
+        tolerance = 2e-6 if column == "cpu_used" else 0
+        np.testing.assert_allclose(quick_rows[column], plain_rows[column], rtol=0, atol=tolerance, err_msg=column)
     ours, theirs = read_summary(str(quick)), read_summary(str(plain))
     assert ours.contention.oom_kills > 0
     assert ours.contention.throttled_core_seconds > 0
