@@ -82,7 +82,8 @@ def incomplete(report: ComparisonReport) -> Paragraph:
 def heading(report: ComparisonReport) -> str:
     """Return a line that says what was run."""
     text = f"{counted(len(report.candidates), 'candidate')}, {counted(len(report.seeds), 'seed')}"
-    return f"{text}, {period(report)}" + ", not complete" * (not report.is_complete)
+    text = f"{text}, {period(report)}"
+    return text if report.is_complete else f"{text}, not complete"
 
 
 def has_manifests_alone(report: ComparisonReport) -> bool:
