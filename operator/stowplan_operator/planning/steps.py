@@ -15,6 +15,7 @@ import msgspec
 from stowplan_autoscaling.experiment import ComparisonReport, plan_of
 from stowplan_autoscaling.experiment.checks.scaled_jobs import DELETED_JOBS_FILE
 from stowplan_autoscaling.experiment.checks.static import static_findings
+from stowplan_autoscaling.experiment.comparison import SMALL_RUN_FOLDER
 from stowplan_autoscaling.experiment.plan import FIRST_SEEDS
 from stowplan_autoscaling.experiment.storage.directory import claimed
 from stowplan_autoscaling.fitting import Change, History, Settings, claim_directory, write_directory
@@ -212,20 +213,16 @@ class Steps:
         self.claim()
         if self._early and (cost := sources.provisional_cost(cluster.objects, self._settings)):
             self._early(f"so far: {cost}")
-        history, kept = self._history, self._kept
+        history = self._history
         settings = replace(self._settings, notes=self._proposed.warnings, keeps_placement=keeps_placement)
-        files = fit_simulation(
-            sources, cluster, history, change, self._with_weeks(settings, history), self._report, kept=kept
-        )
-        if self._early and kept.was_reused:
-            self._early("reusing the load of this history")
+        files = self._fit(history, settings, self._kept)
         remove_answer(Path(self._results), settings.seeds if change else 0)
         return self._written(self._results, files, history, settings)
 
     def write_narrow(self, report: Report) -> Prepared | None:
         """Fit only the namespaces of the change, or return None if that cannot serve.
 
-        The Simulation is not kept, and neither is its history: either would pass for that of the whole cluster.
+        Only the fit of a recording is kept. The Simulation or a live history would pass for that of the whole cluster.
         """
         self._report = report
         sources, cluster, change = self.sources, self._cluster, self._change
@@ -239,11 +236,23 @@ class Steps:
             return None
         settings = replace(self._settings, notes=self._proposed.warnings)
         history = replace(history, namespaces=namespaces)
-        files = fit_simulation(sources, cluster, history, change, self._with_weeks(settings, history), self._report)
+        if sources.recording is None:
+            files = self._fit(history, settings, None)
+        else:
+            small_run = str(Path(self._results, SMALL_RUN_FOLDER))
+            files = self._fit(history, settings, KeptFit(small_run))
+            write_directory(small_run, files | {SIMULATION_FILE: HEADER})
         remove_answer(Path(self._results), settings.seeds)
         self._is_narrow = True
         folder = self._lock.enter_context(TemporaryDirectory(prefix="stowplan-"))
         return replace(self._written(folder, files, history, settings), namespaces=namespaces)
+
+    def _fit(self, history: History | None, settings: Settings, kept: KeptFit | None) -> dict[str, bytes]:
+        settings = self._with_weeks(settings, history)
+        files = fit_simulation(self.sources, self._cluster, history, self._change, settings, self._report, kept=kept)
+        if self._early and kept is not None and kept.was_reused:
+            self._early("reusing the load of this history")
+        return files
 
     def _with_weeks(self, settings: Settings, history: History | None) -> Settings:
         """Return the settings of a fit with the levels of a history's namespaces. A failed query is not repeated."""

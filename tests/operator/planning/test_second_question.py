@@ -48,7 +48,7 @@ class Questions:
         self.lines.append("Prometheus was asked")
         return self.history
 
-    def ask(self, *sets, snapshot=None, seeds=1, **options):
+    def ask(self, *sets, snapshot=None, seeds=1, is_narrow=False, **options):
         self.lines.clear()
         inputs = Inputs(
             snapshot=str(snapshot or self.snapshot),
@@ -60,6 +60,8 @@ class Questions:
             steps = Steps(
                 inputs, str(self.root), proposed, lock, seeds=seeds, third_party={}, early=self.lines.append, **options
             )
+            if is_narrow:
+                return load_simulation(steps.write_narrow(lambda *_: None).source, candidate="proposed").digest
             return steps.write_whole(lambda *_: None, keeps_recording=True)
 
     def files(self):
@@ -118,6 +120,17 @@ def test_any_change_of_input_option_or_version_gives_a_new_fit(questions, change
         monkeypatch.setattr(kept, "__version__", "99.0.0")
     questions.ask(all_rows=changed == "option")
     assert (REUSED in questions.lines) == (changed == "nothing")
+
+
+def test_a_quick_question_reuses_the_fit_of_its_namespaces_and_leaves_that_of_the_cluster_alone(questions):
+    recording = questions.ask().recording
+    new = questions.ask("deploy/web:replicas=3", snapshot=recording, is_narrow=True)
+    assert REUSED not in questions.lines
+    other = questions.ask("deploy/web:replicas=4", snapshot=recording, is_narrow=True)
+    assert REUSED in questions.lines
+    assert questions.ask("deploy/web:replicas=3", snapshot=recording, is_narrow=True) == new != other
+    questions.ask(snapshot=recording)
+    assert REUSED in questions.lines
 
 
 def test_a_kept_fit_cannot_name_a_file_outside_its_data(tmp_path):
