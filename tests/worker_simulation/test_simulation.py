@@ -7,6 +7,7 @@ import subprocess
 import sys
 from collections import Counter
 from collections.abc import Iterable
+from functools import cache
 from pathlib import Path
 from typing import Any
 
@@ -28,7 +29,7 @@ from support.sweeps import EXHAUSTIVE, covering, sampled
 from worker_simulation.breaking import POINTS
 from worker_simulation.crash_points import boundaries, crashed_at
 from worker_simulation.plan import MILLISECOND, SECOND, Fault, Plan
-from worker_simulation.simulation import Failure, Outcome, Simulation, run
+from worker_simulation.simulation import Failure, Simulation, run
 
 # Without coverage, which would more than double the time and is owed by the tests of each part.
 pytestmark = [pytest.mark.slow, pytest.mark.no_cover]
@@ -67,25 +68,25 @@ BRANCHES = (
 CRASH_SEED = 1
 """A run whose boundaries show every kind of request."""
 
-outcomes: dict[int, Outcome] = {}
+outcome_of = cache(run)
 
 
 @pytest.mark.parametrize("seed", SEEDS)
 def test_no_seed_breaks_an_invariant(seed: int) -> None:
-    outcomes[seed] = run(seed)
+    outcome_of(seed)
 
 
 def test_every_fault_and_every_rare_branch_has_happened() -> None:
     """A simulation in which something never happens any more has rotted; it would go on passing for ever."""
     fired: Counter[str] = Counter()
     for seed in SEEDS:
-        fired += (outcomes.get(seed) or run(seed)).fired
+        fired += outcome_of(seed).fired
     assert [fault.name for fault in Fault if not fired[fault.name]] == []
     assert [branch for branch in BRANCHES if not fired[branch]] == []
 
 
 def test_the_runs_are_of_a_size_in_which_something_can_go_wrong() -> None:
-    known = [outcomes.get(seed) or run(seed) for seed in SEEDS]
+    known = [outcome_of(seed) for seed in SEEDS]
     assert sum(outcome.pods for outcome in known) > 20 * len(known)
     assert sum(outcome.steps for outcome in known) > 2000 * len(known)
 
@@ -189,7 +190,8 @@ def _fail_over_to_a_blind_standby(seed: int) -> None:
 
 
 def _fail_over_to_blind_standbys() -> None:
-    for seed in range(20):
+    # Seed 7 fails without the barrier.
+    for seed in range(20) if EXHAUSTIVE else range(7, 12):
         _fail_over_to_a_blind_standby(seed)
 
 
