@@ -55,7 +55,9 @@ def job_pod(rule, number):
 
 def measure(rule, pods):
     """Print the CPU and the memory of each tenth of the pods, and return the exit code."""
-    steps = churn(nodes=30, make_pod=partial(job_pod, rule), alive=200)
+    # A node holds ten pods, and the affinity keeps all pods in one of the three zones.
+    nodes = 90 if rule == "affinity" else 30
+    steps = churn(nodes=nodes, make_pod=partial(job_pod, rule), alive=200)
     next(steps)
     relax_collector()
     batch, costs, peaks = pods // 10, [], []
