@@ -103,6 +103,20 @@ def test_the_cost_gate_excuses_the_node_of_a_rollout_but_not_higher_requests(tmp
     assert "lower maxSurge" in text
 
 
+def test_a_change_that_follows_the_advice_on_surge_nodes_does_not_get_it_again(tmp_path):
+    strategy = "--set=deploy/web:spec.strategy.rollingUpdate"
+    text, _ = ask(tmp_path, full(), *cpu("1201m"), f"{strategy}.maxSurge=0", f"{strategy}.maxUnavailable=1")
+    assert "The bill would stay the same." in text
+    assert "lower maxSurge" not in text
+
+
+def test_workloads_get_no_amounts_that_the_bill_contradicts(tmp_path):
+    cluster = full().deployment("api", 2, cpu="10m")
+    text, report = ask(tmp_path, cluster, *cpu("1280m"), "--set=deploy/api:replicas=3")
+    assert stated(report) == NODE
+    assert "Workload Replicas Cores GiB shop/web" in text
+
+
 def test_alternatives_with_the_same_restarts_share_a_control(tmp_path):
     text, report = ask(tmp_path, full(), *cpu("1201m,1202m"))
     assert f"1201m No harm found {4 * NODE:.0f} 4 " in text

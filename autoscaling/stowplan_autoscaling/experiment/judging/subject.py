@@ -78,6 +78,11 @@ class Subject:
             if effect.workload in self.objects or self.report.only
         )
 
+    def edits(self, setting: str) -> bool:
+        """Return whether the change edits a field with this name, such as consolidateAfter."""
+        diff = self.report.review.diff_of(self.candidate.name) if self.report.review else ()
+        return any(setting in field.path for change in diff for field in change.fields)
+
     def is_about(self, ruling: Ruling) -> bool:
         """Return whether a ruling is about the whole cluster, or about a workload that the change reaches."""
         return self.is_cluster_wide or not ruling.workload or ruling.workload in self.objects
@@ -101,10 +106,9 @@ class Subject:
 
     def _is_own_doing(self, found: Finding) -> bool:
         """Return whether the change itself ends a finding, and not the repacking that comes with it."""
-        review, control = self.report.review, self.candidate.control
-        if review is not None and (setting := _SETTING_BEHIND.get(found.cause)):
-            diff = review.diff_of(self.candidate.name)
-            return any(setting in field.path for change in diff for field in change.fields)
+        control = self.candidate.control
+        if self.report.review is not None and (setting := _SETTING_BEHIND.get(found.cause)):
+            return self.edits(setting)
         return control is None or not is_in(found, RunState(control.ended_findings))
 
     def remaining(self) -> list[Finding]:

@@ -2,11 +2,15 @@
 
 from __future__ import annotations
 
+from typing import Final
+
 from stowplan_autoscaling.experiment.amounts import money
 from stowplan_autoscaling.experiment.comparison import Control
 from stowplan_autoscaling.experiment.judging.statistics import Sample, Weight, weigh
 from stowplan_autoscaling.experiment.judging.subject import Subject
 from stowplan_autoscaling.spec.errors import some_of
+
+_AGAINST_SURGE_NODES: Final = ("maxSurge", "consolidationPolicy", "consolidateAfter", "utilization-threshold")
 
 
 def bill_sentences(subject: Subject) -> str:
@@ -29,11 +33,13 @@ def bill_sentences(subject: Subject) -> str:
 
 
 def surge_advice(subject: Subject) -> str:
-    """Return what removes the nodes that a rollout leaves behind, or "" if it leaves none."""
+    """Return what removes the nodes that a rollout leaves behind, or "" if it leaves none or the change tries that."""
     control, costs = subject.candidate.control, subject.restart_costs
     if control is None or costs is None or not control.workloads or control.jobs:
         return ""
     if not costs.restarts.may_be_real or costs.restarts.median <= costs.tolerance:
+        return ""
+    if any(subject.edits(setting) for setting in _AGAINST_SURGE_NODES):
         return ""
     return "To avoid the nodes that only the rollout needs, lower maxSurge or consolidate underused nodes"
 

@@ -63,7 +63,7 @@ def comparison_blocks(subject: Subject) -> list[Block]:
     if len(effects) == 1 and not report.only and not releases:
         rows += [*_workload_rows(effects[0]), *_usage_rows(subject, effects[0])]
     elif report.only or not releases:
-        blocks = _workload_tables(report, candidate, effects)
+        blocks = _workload_tables(subject, effects)
     columns, cells = [Column("", "name", longest=40), *_SIDES], [list(map(Cell, row)) for row in rows]
     if cells and not releases and candidate.control is not None and _shows_control(candidate):
         # So far, the first figure of the cluster's rows is the control's.
@@ -206,13 +206,13 @@ def _usage_rows(subject: Subject, effect: WorkloadEffect) -> list[_Row]:
     return [("Share of its CPU requests in use", used[0], used[1])]
 
 
-def _workload_tables(
-    report: ComparisonReport, candidate: CandidateReport, effects: Sequence[WorkloadEffect]
-) -> list[Block]:
+def _workload_tables(subject: Subject, effects: Sequence[WorkloadEffect]) -> list[Block]:
     """Return a row for each workload, with its requests. Rows past the tenth are folded."""
+    report, candidate = subject.report, subject.candidate
     names = member_names(effect.workload for effect in effects)
     columns = [Column("Workload", "name", longest=40), *_SIZES]
-    if report.currency and parts.MONTHLY not in candidate.unknown_metrics:
+    # A workload's share follows its requests, so it can fall while the nodes of a rollout raise the bill.
+    if report.currency and parts.MONTHLY not in candidate.unknown_metrics and not subject.bill_overrules_control:
         columns.append(Column(parts.cost_title(report), "figure"))
     rows = [_row(names[effect.workload], [effect])[: len(columns)] for effect in effects]
     shown = rows[:_ROWS]
