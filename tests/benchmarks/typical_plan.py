@@ -136,6 +136,7 @@ ROWS = {
     "day-image": first_answer_row("a new image", "deploy/svc-003:spec.template.spec.containers[0].image=app:next"),
     "day-limit": first_answer_row("a pool's limit that is too low", "nodepool/general:spec.limits.cpu=200"),
     "day-quick": Row("one HPA, --quick", "day", f"plan --quick --set {TARGET}", seeds=""),
+    "day-harm": Row("a maximum that is too low, --quick", "day", "plan --quick --set hpa/web-003:max=21", seeds=""),
     "day-price": Row("a small price, --quick", "day", "plan --quick --set deploy/svc-003:cpu=-20%", seeds=""),
     "jobs": Row(f"plan, a day with {JOBS_A_DAY:,} Jobs", "jobs", "plan"),
 }
@@ -310,7 +311,7 @@ def main(arguments: Sequence[str] | None = None) -> int:
     parser.add_argument("--seed", type=int, default=1)
     parser.add_argument("--cores", default="8,16", help="instance sizes of the pools; with 2,4,8 the nodes double")
     parser.add_argument("--autoscaler", choices=("karpenter", "cluster-autoscaler"), default="karpenter")
-    parser.add_argument("--baseline", default="c6b5e47b", help="a commit, a checkout or none; default: release 0.10.0")
+    parser.add_argument("--baseline", default="506bf8d2", help="a commit, a checkout or none; default: release 0.11.0")
     parser.add_argument("--only", choices=ROWS, action="append", help=f"default: {', '.join(DEFAULT_ROWS)}")
     for name in SIZES:
         parser.add_argument(f"--{name}", metavar="RECORDING", type=Path, help="an existing recording of that cluster")
