@@ -5,6 +5,7 @@ import pytest
 
 from stowplan_autoscaling.experiment.peak.lending import _sloped, _with_peak
 from stowplan_autoscaling.experiment.peak.levels import Levels, WorkloadLevels, packed
+from stowplan_autoscaling.experiment.peak.unreplayed import single_peak_notes
 from stowplan_autoscaling.fitting.levels import _load
 from stowplan_autoscaling.results.usual_peak import day_and_time
 from stowplan_autoscaling.spec.demand import WorstContainer
@@ -45,6 +46,13 @@ def test_the_common_load_lacks_single_peaks_and_has_a_new_workload_at_its_highes
     workloads = {name: WorkloadLevels(cpu=packed(level)) for name, level in cpu.items()}
     total = Levels(window_start=END - DAY, window_end=END, workloads=workloads).total_cpu(cpu)
     assert set(total[ENDS < END - DAY]) == {4.0}
+
+
+@pytest.mark.parametrize(("cores", "codes"), [(0.05, []), (0.5, ["single-peak"])])
+def test_a_single_peak_of_a_few_millicores_gets_no_note(cores, codes):
+    workloads = {"web": WorkloadLevels(cpu=packed(on_days([9], cores, 0.01)(ENDS)))}
+    levels = Levels(window_start=END - DAY, window_end=END, workloads=workloads)
+    assert [note.code for note in single_peak_notes(levels, workloads)] == codes
 
 
 def test_the_start_of_a_release_is_no_load():

@@ -600,3 +600,11 @@ def test_a_key_that_also_sizes_an_init_container_is_edited_where_that_is_safe(ch
     merge = merge_into(advised(installed(), ("web", path, amount))[0], PROD)
     web, of_init = installed()["web"], (*APP[:3], "initContainers", 0, *path[-3:])
     assert (merge.left, value_at(web, path), value_at(web, of_init)) == ([], amount, outcome)
+
+
+@pytest.mark.slow
+def test_a_harmless_value_does_not_excuse_one_above_the_limit_of_an_init_container(chart):
+    write({"web/templates/web.yaml": f"{template()}      initContainers: [ {{name: copy, {OWN_LIMIT} }} ]\n"})
+    write({PROD: "resources:\n  limits: {memory: 4Gi}\n"})
+    merge = merge_into(advised(installed(), ("web", CPU, "50m"), ("web", MEMORY, "2Gi"))[0], PROD)
+    assert "more than its limit" in " ".join(merge.left)

@@ -105,7 +105,9 @@ def test_tune_gets_a_place_for_the_prometheus_that_a_dump_lacks():
 def test_a_dump_is_patched_by_one_plain_command_with_a_placeholder():
     Cluster().deployment("web", 3).write(Path())
     question = "plan --snapshot cluster.json --set deploy/web:replicas=4 --quick -j1 --seeds 1 --no-report"
-    lines = invoke(*question.split(), "--results", "my plan").stdout.splitlines()
+    result = invoke(*question.split(), "--results", "my plan")
+    assert "the whole cluster runs, because" in result.stderr
+    lines = result.stdout.splitlines()
     start, name = "kubectl patch deployment.apps web -n shop --type strategic --patch-file", "deployment_shop_web.yaml"
     assert f"{start} 'my plan/patches/proposed/{name}' --context CONTEXT" in lines
     assert Path("my plan/undo/proposed", name).read_text().startswith(f"# {start} {name} --context CONTEXT\n")

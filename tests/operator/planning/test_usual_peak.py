@@ -1,10 +1,12 @@
 """A change that is planned on a Monday morning is also judged at the load of a weekday."""
 
 import json
+from unittest.mock import create_autospec
 
 import numpy as np
 import pytest
 
+from stowplan_autoscaling.experiment.peak.running import PeakRun
 from stowplan_autoscaling.fitting import Signal
 from stowplan_operator.planning import Inputs, Proposal, driver, plan, sources, stages
 from stowplan_operator.prometheus import PrometheusError
@@ -124,6 +126,34 @@ def test_a_maximum_below_the_replicas_of_another_metric_is_not_evaluated(at_peak
     found = at_peak(weeks, f"hpa/web:max={most}").gaps["proposed"]
     assert [gap.code for gap in found] == gaps
     assert all("--end 2026-01-02T22:00:00Z" in gap.remedy for gap in found)
+
+
+def test_a_peak_of_memory_counts_although_cpu_has_its_peak_at_another_time(at_peak):
+    memory = on_days([1, 8], 1000 * MIB, 100 * MIB, hours=(2, 4))
+    weeks = TwoWeeks().app("web", on_weekdays(0.6, 0.2), memory=memory, limits={"memory": "8Gi"})
+    assert harmed(at_peak(weeks, "deploy/web:memoryLimit=800Mi")) == {WEB}
+
+
+def test_one_autoscaled_workload_among_the_changed_ones_gets_a_run_with_late_pods(at_peak, monkeypatch):
+    weeks = TwoWeeks().app("web", on_weekdays(1.0, 0.4), scaler={}).app("api", on_weekdays(0.4, 0.2))
+    for node in (value for value in weeks.cluster.objects if value["kind"] == "Node"):
+        node["metadata"]["labels"]["eks.amazonaws.com/nodegroup"] = "main"
+    groups = json.dumps({"nodeGroups": [{"name": "main", "health": {"minSize": 3, "maxSize": 9}}]})
+    meta = {"name": "cluster-autoscaler-status", "namespace": "kube-system"}
+    weeks.cluster.add({"apiVersion": "v1", "kind": "ConfigMap", "metadata": meta, "data": {"status": groups}})
+    with_late_pods = create_autospec(PeakRun.with_late_pods, side_effect=PeakRun.with_late_pods)
+    monkeypatch.setattr(PeakRun, "with_late_pods", with_late_pods)
+    assert is_clean(at_peak(weeks, "hpa/web:max=12", "deploy/api:memory=250Mi"))
+    with_late_pods.assert_called_once()
+
+
+def test_the_target_of_a_container_without_requests_is_judged(at_peak):
+    cpu = {"name": "cpu", "container": "app", "target": {"type": "AverageValue", "averageValue": "250m"}}
+    scaler = {"metrics": [{"type": "ContainerResource", "containerResource": cpu}]}
+    weeks = TwoWeeks().app("web", on_weekdays(2.0, 0.4), scaler=scaler)
+    web = next(value for value in weeks.cluster.objects if value["kind"] == "Deployment")
+    web["spec"]["template"]["spec"]["containers"][0]["resources"].clear()
+    assert harmed(at_peak(weeks, "hpa/web:max=3")) == {WEB}
 
 
 def test_replicas_of_older_requests_do_not_block_a_maximum_that_serves_the_load(at_peak):
