@@ -14,6 +14,7 @@ from stowplan_autoscaling.experiment.peak.levels import (
     HOUR,
     STEP,
     WEEK,
+    AbsenceCause,
     Levels,
     WorkloadLevels,
     packed,
@@ -40,14 +41,17 @@ class Weeks(NamedTuple):
 
     series: History | None
     absence: str = ""
+    cause: AbsenceCause = "left-out"
 
 
 def levels_file(
-    objects: Sequence[Object], window: History, weeks: Weeks, snapshot: Callable[[], LoadedSimulation]
+    objects: Sequence[Object], window: History | None, weeks: Weeks, snapshot: Callable[[], LoadedSimulation]
 ) -> bytes:
     """Return the contents of LEVELS_FILE. Raises InputError."""
+    if window is None:
+        return msgspec.msgpack.encode(Levels(window_start=0, window_end=0, absence=weeks.absence, cause=weeks.cause))
     window = trimmed(window, Output())
-    levels = Levels(window_start=window.start, window_end=window.end, absence=weeks.absence)
+    levels = Levels(window_start=window.start, window_end=window.end, absence=weeks.absence, cause=weeks.cause)
     if weeks.series is not None:
         series = replace(with_owners(objects, weeks.series), namespaces=window.namespaces)
         levels.workloads = _workload_levels(objects, series, levels.times + STEP)

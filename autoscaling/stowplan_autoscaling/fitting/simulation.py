@@ -274,8 +274,8 @@ def fit(
 
         with simulation_terms(knows_fields=settings.name != WRITTEN_NAME):
             fitted = kept.get(inputs, fit_history) if kept else fit_history()
-        if settings.weeks is not None:
-            survey[LEVELS_FILE] = levels_file(objects, history, settings.weeks, snapshot)
+    if settings.weeks is not None:
+        survey[LEVELS_FILE] = levels_file(objects, history, settings.weeks, snapshot)
     return survey | _with_question(fitted, change, settings, snapshot)
 
 

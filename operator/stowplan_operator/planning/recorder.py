@@ -64,12 +64,11 @@ def record(inputs: Inputs, lookback: int | None = None, report: Report = silent)
         usage=Usage(lookback=lookback, days=days, history=with_long_owners(cluster.objects, usage)),
         levels=weeks.series and with_owners(cluster.objects, weeks.series),
         levels_absence=weeks.absence,
+        levels_failed=weeks.cause == "query-failed",
     )
 
 
-def keep_recording(
-    sources: Sources, cluster: Cluster, history: History, results: str, levels: History | None = None
-) -> str:
+def keep_recording(sources: Sources, cluster: Cluster, history: History, results: str, weeks: Weeks) -> str:
     """Write what `plan` has read into its results directory, and return the path. Raises OSError."""
     contents = Contents(
         taken=_taken(sources, cluster),
@@ -78,7 +77,9 @@ def keep_recording(
         listing=cluster.listing,
         histories=[history],
         usage=None,
-        levels=levels,
+        levels=weeks.series,
+        levels_absence=weeks.absence,
+        levels_failed=weeks.cause == "query-failed",
     )
     path = Path(results, RECORDING_FILE)
     with replacing(path) as file:

@@ -42,6 +42,7 @@ from stowplan_operator.prometheus.client import TIMEOUT
 from stowplan_operator.prometheus.levels import read_weeks
 from stowplan_operator.prometheus.lookback import HOUR, cluster_cores, read_long_history
 from stowplan_operator.recording import Days, Recording, is_recording
+from stowplan_operator.recording.contents import WEEKS_NOT_READ
 from stowplan_operator.snapshot import write_snapshot
 from stowplan_operator.snapshot.redaction import redact_dump
 from stowplan_operator.snapshot.writing import SnapshotResult
@@ -102,6 +103,8 @@ class Sources:
     scheduler: SchedulerDocument | None = None
     """The contents of --scheduler-config."""
     no_peak: bool = False
+    wants_prometheus: bool = False
+    """Whether history was asked for, so that a missing `endpoint` was not the user's choice."""
     _snapshots: LastSnapshot = field(default_factory=LastSnapshot, init=False, compare=False, repr=False)
 
     @property
@@ -171,21 +174,32 @@ class Sources:
                 client, self.start, self.end, self.labels, report, self.request_metric, objects, namespaces
             )
 
-    def read_weeks(self, window: History, report: Report = silent, *, with_load: bool = True) -> Weeks | None:
+    def read_weeks(self, window: History | None, report: Report = silent, *, with_load: bool = True) -> Weeks | None:
         """Read the levels that go with a window, or return None if the window is to stand alone.
 
-        A query that fails only leaves them out. Without `with_load`, Prometheus is asked only about the nodes.
+        If they are missing, the result says why. Without `with_load`, Prometheus is asked only about the nodes.
         """
-        if self.no_peak or not DAY <= self.end - self.start < TWO_WEEKS:
+        if self.no_peak or self.end - self.start < DAY:
             return None
+        if window is None:
+            return Weeks(None, "no Prometheus was found", "no-prometheus") if self.wants_prometheus else None
+        if self.end - self.start >= TWO_WEEKS:
+            return None
+        return self._weeks_before(window, report, with_load=with_load)
+
+    def _weeks_before(self, window: History, report: Report, *, with_load: bool) -> Weeks:
         if self.recording is not None:
+            if self.recording.levels_failure:
+                return Weeks(None, self.recording.levels_failure, "query-failed")
             series = self.recording.levels(self.end)
             return Weeks(series, "" if series else _NO_RECORDED_LEVELS)
-        try:
-            with self._required_client() as client:
+        with self._required_client() as client:
+            try:
                 return Weeks(read_weeks(client, window, self.labels, report, with_load=with_load))
-        except PrometheusError as error:
-            return Weeks(None, f"the last two weeks could not be read ({error.problem})")
+            except PrometheusError as error:
+                # Recordings and pull request comments keep this, so it leaves out the server's address.
+                problem = error.problem.replace(client.name, "Prometheus")
+                return Weeks(None, f"{WEEKS_NOT_READ} ({problem})", "query-failed")
 
     def fit(
         self, objects: Sequence[Object], history: History | None, change: Change | None, settings: Settings,
@@ -341,6 +355,7 @@ class Inputs(PrometheusSource):
             request_metric=self.request_metric,
             scheduler=scheduler,
             no_peak=self.no_peak,
+            wants_prometheus=connection is not None and not self.no_prometheus,
             timeout=self.prometheus_timeout / 1e9,
         )
 

@@ -202,8 +202,8 @@ class Steps:
         if written.history is None or self.sources.recording is not None or not keeps_recording:
             return written
         self._report("writing the recording", 0, 0)
-        levels = self._weeks.series if self._weeks and self.wanted_levels == "load" else None
-        path = keep_recording(self.sources, self._listed, written.history, self._results, levels)
+        weeks = self._weeks if self._weeks and self.wanted_levels == "load" else Weeks(None)
+        path = keep_recording(self.sources, self._listed, written.history, self._results, weeks)
         return replace(written, recording=path)
 
     def write(self, *, keeps_placement: bool = False) -> Prepared:
@@ -256,7 +256,7 @@ class Steps:
 
     def _with_weeks(self, settings: Settings, history: History | None) -> Settings:
         """Return the settings of a fit with the levels of a history's namespaces. A failed query is not repeated."""
-        if history is None or self.wanted_levels == "none":
+        if self.wanted_levels == "none":
             return settings
         if self._weeks is None or self._weeks.series is not None:
             self._weeks = self.sources.read_weeks(history, self._report, with_load=self.wanted_levels == "load")

@@ -3,10 +3,11 @@
 from __future__ import annotations
 
 from collections.abc import Callable, Mapping
+from contextlib import suppress
 from typing import Final, NamedTuple
 
 from stowplan_autoscaling.experiment.peak.levels import DAY, STEP, TWO_WEEKS, WEEK
-from stowplan_autoscaling.fitting.history import History, Signal
+from stowplan_autoscaling.fitting.history import History, Series, Signal
 from stowplan_autoscaling.spec.errors import some_of
 
 from .client import Client
@@ -68,7 +69,7 @@ def read_weeks(
     """Return the series of the two weeks that end with a window. Raises PrometheusError, also for partial data.
 
     Usage is read for the window's namespaces. The replicas of all others tell how much room they take.
-    Without `with_load`, only the nodes are read.
+    Without `with_load`, only the nodes are read. They only price the week, so they are left out if a query fails.
     """
     end, scrape = window.end, window.scrape_interval
     rate_window, glance = max(STEP + scrape, 3 * scrape), max(scrape, _MINUTE) + _MINUTE // 4
@@ -76,18 +77,24 @@ def read_weeks(
     whole = _LevelQueries(labels, has_owners=has_owners)
     # With an end between two steps, each series would come in two parts.
     reader = _Reader(client, whole, end // _COARSE_STEP * _COARSE_STEP)
-    ranges = whole.of_nodes(glance)
+    signals: dict[Signal, list[Series]] = {}
+
+    def read(title: str, ranges: Mapping[Signal, _Range]) -> dict[Signal, list[Series]]:
+        found = {}
+        for done, (signal, asked) in enumerate(ranges.items()):
+            report(title, done, len(ranges))
+            found[signal] = reader.over(asked.query, end - asked.length + 1, asked.step)
+            if warned := client.partial:
+                raise PrometheusError(f"{client.name} warned that the data may be partial: {some_of(warned)}")
+        return found
+
     if with_load:
         narrow = _LevelQueries(
             labels, has_owners=has_owners, namespaces=window.namespaces, is_exported=reader.is_exported
         )
-        ranges = narrow.of_usage(rate_window, glance) | whole.of_replicas(glance) | ranges
-    signals = {}
-    for done, (signal, asked) in enumerate(ranges.items()):
-        report("reading the levels of two weeks", done, len(ranges))
-        signals[signal] = reader.over(asked.query, end - asked.length + 1, asked.step)
-    if warned := client.partial:
-        raise PrometheusError(f"{client.name} warned that the data may be partial: {some_of(warned)}")
+        signals |= read("reading two weeks of usage", narrow.of_usage(rate_window, glance) | whole.of_replicas(glance))
+    with suppress(PrometheusError):
+        signals |= read("reading the nodes of the last week", whole.of_nodes(glance))
     return History(
         start=end - TWO_WEEKS, end=end, step=STEP, coarse_step=_COARSE_STEP, rate_window=rate_window,
         scrape_interval=scrape, signals=signals,

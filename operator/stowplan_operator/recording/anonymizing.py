@@ -13,7 +13,7 @@ from stowplan_autoscaling.fitting.spellings import node_label_keys, spelled_labe
 from stowplan_autoscaling.inputs.config_maps import SNAPSHOT
 from stowplan_operator.snapshot.anonymizer import Anonymizer
 
-from .contents import Contents
+from .contents import WEEKS_NOT_READ, Contents
 
 _NAMELESS_LABELS: Final = frozenset(
     "bound capacity_type fact instance_type key le metric_target_type owner_kind resource series type uid zone".split()
@@ -38,6 +38,7 @@ def anonymized(contents: Contents) -> Contents:
         histories=[_history(each, names, label_keys) for each in contents.histories],
         usage=usage,
         levels=None if contents.levels is None else _history(contents.levels, names, label_keys),
+        levels_absence=WEEKS_NOT_READ if contents.levels_failed else contents.levels_absence,
         server_digest="",
     )
 

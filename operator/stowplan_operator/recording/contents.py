@@ -4,11 +4,14 @@ from __future__ import annotations
 
 from collections.abc import Sequence
 from dataclasses import dataclass
+from typing import Final
 
 from stowplan_autoscaling.fitting import History
 from stowplan_autoscaling.fitting.lookback.reducing import LongHistory
 from stowplan_autoscaling.fitting.snapshot import Object
 from stowplan_operator.snapshot.writing import SnapshotResult
+
+WEEKS_NOT_READ: Final = "the last two weeks could not be read"
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -42,7 +45,9 @@ class Contents:
     levels: History | None = None
     """The series of the two weeks that end with the latest window."""
     levels_absence: str = ""
-    """Why they could not be read, as a clause. It is not stored, since it may name a server."""
+    """Why they could not be read, as a clause. It is stored only with `levels_failed`."""
+    levels_failed: bool = False
+    """Whether a query for them failed."""
     is_generated: bool = False
     """A generated recording describes no real cluster, so it does not age."""
     server_digest: str = ""

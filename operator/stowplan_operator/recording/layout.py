@@ -8,7 +8,7 @@ from __future__ import annotations
 
 from typing import Annotated, Any, Final
 
-from msgspec import Meta, Struct
+from msgspec import Meta, Struct, field
 
 from .contents import Days
 
@@ -70,6 +70,8 @@ class Index(Header, kw_only=True):
     usage: StoredUsage | None
     generated: bool = False
     levels: Window | None = None
+    levels_failure: str = field(default="", name="levelsFailure")
+    """Why a query for `levels` failed, as a clause."""
     server: str = ""
     """The SHA-256 digest of the API server's address."""
 

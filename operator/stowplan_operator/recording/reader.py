@@ -69,6 +69,7 @@ class Recording:
         self.lookback = self._index.usage.lookback if self._index.usage else self.end - self.start
         self.taken = self._index.taken
         self.has_levels = self._index.levels is not None
+        self.levels_failure = one_line(self._index.levels_failure)
         self.has_usage = self._index.usage is not None
         self.server_digest = self._index.server
 

@@ -34,6 +34,7 @@ def write_recording(contents: Contents, out: IO[bytes]) -> None:
             windows=[_add_window(archive, f"history-{number}", each) for number, each in enumerate(contents.histories)],
             usage=None if contents.usage is None else _add_usage(archive, contents.usage),
             levels=None if contents.levels is None else _add_window(archive, "levels", contents.levels),
+            levels_failure=contents.levels_absence if contents.levels_failed else "",
         )
         _add(archive, INDEX, [msgspec.json.format(msgspec.json.encode(index))])
 

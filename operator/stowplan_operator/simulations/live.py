@@ -131,6 +131,7 @@ def live_sources(
         timeout=timeout_of(secret) or TIMEOUT,
         connection=load_connection(Path(live.kubeconfig) if live.kubeconfig else None, live.context),
         absence="the operator has no --simulation-prometheus, which the chart's simulations.live.prometheusURLs sets",
+        wants_prometheus=True,
         start=end - seconds,
         end=end,
         labels=live.labels,

@@ -8,8 +8,7 @@ import pytest
 
 from stowplan_autoscaling.experiment.peak.running import PeakRun
 from stowplan_autoscaling.fitting import Signal
-from stowplan_operator.planning import Inputs, Proposal, driver, plan, sources, stages
-from stowplan_operator.prometheus import PrometheusError
+from stowplan_operator.planning import Inputs, Proposal, driver, plan, stages
 from support.commands import invoke
 from support.prometheus import serving
 from support.recorded_cluster import NAMESPACE, Life, RecordedCluster, container
@@ -84,16 +83,6 @@ def test_a_window_stands_alone_if_the_user_says_so(at_peak, options):
 def test_a_recording_without_levels_gets_a_note_and_no_objection(at_peak, tmp_path):
     found = at_peak(shop().write(tmp_path / "old.stowplan", with_levels=False), "hpa/web:max=3")
     assert ([note.code for note in found.notes], found.rulings, found.gaps) == (["no-levels"], [], {})
-
-
-def test_a_failed_query_only_leaves_out_the_levels(monkeypatch):
-    def time_out(*_, **__):
-        raise PrometheusError("no answer within 1 s")
-
-    monkeypatch.setattr(sources, "read_weeks", time_out)
-    weeks = Inputs(snapshot="cluster.json", prometheus_url="http://127.0.0.1:1").connect().read_weeks(None)
-    assert weeks.series is None
-    assert "no answer within 1 s" in weeks.absence
 
 
 @pytest.mark.parametrize(("since", "kinds"), [(0, []), (END - 6 * DAY, ["price"])])

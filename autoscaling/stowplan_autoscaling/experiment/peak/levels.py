@@ -5,7 +5,7 @@ from __future__ import annotations
 import zlib
 from collections.abc import Iterable
 from pathlib import Path
-from typing import TYPE_CHECKING, Final, NamedTuple
+from typing import TYPE_CHECKING, Final, Literal, NamedTuple
 
 import msgspec
 import numpy as np
@@ -25,6 +25,9 @@ WEEK: Final = 7 * DAY
 TWO_WEEKS: Final = 2 * WEEK
 CLEARLY_MORE: Final = 1.1
 """A peak is replayed if it is above this multiple of the window's."""
+
+AbsenceCause = Literal["left-out", "query-failed", "no-prometheus"]
+"""Why the two weeks are missing. A recording that was made without them has left them out."""
 
 
 class Peaks(NamedTuple):
@@ -70,6 +73,8 @@ class Levels(msgspec.Struct, kw_only=True):
     """What the nodes of the last seven days cost per hour, if that clearly differs from the window."""
     absence: str = ""
     """Why there are no levels, as a clause."""
+    cause: AbsenceCause = "left-out"
+    """The kind of `absence`, if there is one."""
 
     @property
     def times(self) -> Floats:
@@ -145,12 +150,14 @@ def unpacked(level: bytes) -> Floats:
 def read_levels(loaded: LoadedSimulation) -> Levels | None:
     """Return the levels beside a Simulation, or None unless they were written for its window. Raises InputError."""
     path = Path(loaded.source).parent / LEVELS_FILE
-    if loaded.recording is None or not path.is_file():
+    if not path.is_file():
         return None
     try:
         levels = msgspec.msgpack.decode(path.read_bytes(), type=Levels)
     except (OSError, msgspec.DecodeError) as error:
         raise InputError(str(path), "", "", f"cannot be read ({error}): plan again, or remove it") from None
+    if loaded.recording is None:
+        return levels if levels.cause == "no-prometheus" else None
     start, end = loaded.spec.start // SECOND, (loaded.spec.start + loaded.spec.duration) // SECOND
     return levels if (start, end) == (levels.window_start, levels.window_end) else None
 
