@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import math
 import re
 import threading
 import time
@@ -37,8 +38,12 @@ MOST_BYTES: Final = 128 << 20
 
 _WHERE_TO_SET: Final = "in the Secret that the chart's simulations.live.prometheusSecret names"
 _ATTEMPTS: Final = 3
-_PATIENCE: Final = 120.0
-"""One query waits at most this many seconds in total when the server sends Retry-After."""
+_PATIENCE: Final = 60.0
+"""A query is not tried again once it has waited this many seconds in all."""
+_LONGEST_WAIT: Final = 120.0
+"""The last Retry-After may extend the wait to this many seconds."""
+_THROTTLED_BACKOFFS: Final = (1, 2, 4, 8, 15, 30, 30, 30)
+"""These multiples of the default backoff add up to _PATIENCE. Azure Monitor throttles in windows of 30 seconds."""
 _MOST_SPLITS: Final = 4
 """A query that times out is halved at most this often, since each attempt takes the whole timeout."""
 _SHORTEST_SPAN: Final = 600
@@ -65,23 +70,31 @@ class _SlowError(_TransientError):
     """The client, a proxy or the server gave up on a query. A shorter range may succeed."""
 
 
-class _Patience:
-    """The retry policy of one query. Waits that the server asks for count against _PATIENCE, others as attempts."""
+class _ThrottledError(_TransientError):
+    """The server limits the rate of queries, so only waiting helps."""
 
-    def __init__(self, backoff: float) -> None:
+
+class _Patience:
+    """The retry policy of one query. Throttling is waited out, and other failures count as attempts."""
+
+    def __init__(self, backoff: float, throttled_backoffs: Iterable[int]) -> None:
         self._backoff, self._failures = backoff, 0
-        self.asked = 0.0
+        self._throttled_backoffs = list(throttled_backoffs)
+        self.waited = 0.0
 
     def wait(self, state: RetryCallState) -> float:
+        """Return the seconds before the next attempt, or infinity if there is to be none."""
         error = state.outcome.exception() if state.outcome else None
-        if isinstance(error, _TransientError) and error.wait:
-            self.asked += error.wait
-            return error.wait
+        if isinstance(error, _ThrottledError):
+            if error.wait:
+                return error.wait
+            return self._backoff * self._throttled_backoffs.pop(0) if self._throttled_backoffs else math.inf
         self._failures += 1
-        return self._backoff * 2.0 ** (self._failures - 1)
+        return self._backoff * 2.0 ** (self._failures - 1) if self._failures < _ATTEMPTS else math.inf
 
     def is_over(self, state: RetryCallState) -> bool:
-        return self.asked > _PATIENCE or self._failures == _ATTEMPTS
+        self.waited = state.idle_for
+        return self.waited >= _PATIENCE or self.waited + state.upcoming_sleep > _LONGEST_WAIT
 
 
 class _Discarded(threading.local):
@@ -238,7 +251,8 @@ class Client:
 
     def now(self, query: str) -> list[tuple[dict[str, str], float]]:
         """Return the labels and value of each series at the server's time, including negative values and NaN."""
-        answer: Any = self._retried(lambda: self._api.custom_query(query, None, self._seconds))
+        # The caller polls, so a long wait would hide what happens meanwhile.
+        answer: Any = self._retried(lambda: self._api.custom_query(query, None, self._seconds), backoffs=(1, 2))
         try:
             if answer and not isinstance(answer[0], dict):
                 answer = [{"metric": {}, "value": answer}]
@@ -289,16 +303,21 @@ class Client:
             raise self._no_api() from None
         return None
 
-    def _retried(self, ask: Callable[[], Answer], unless: tuple[type[Exception], ...] = ()) -> Answer:
-        patience = _Patience(self._backoff)
+    def _retried(
+        self,
+        ask: Callable[[], Answer],
+        unless: tuple[type[Exception], ...] = (),
+        backoffs: Iterable[int] = _THROTTLED_BACKOFFS,
+    ) -> Answer:
+        patience = _Patience(self._backoff, backoffs)
         retry = retry_if_exception_type(_TransientError) & retry_if_not_exception_type(unless)
         try:
             return Retrying(retry=retry, wait=patience.wait, stop=patience.is_over, reraise=True)(self._asked, ask)
-        except _TransientError as error:
-            if patience.asked <= _PATIENCE:
-                raise
-            message = f"its Retry-After asks for {patience.asked:.0f} s in all, and a query waits {_PATIENCE:.0f} s"
-            raise PrometheusError(f"{error.problem} ({message})", advice=error.advice) from None
+        except _ThrottledError as error:
+            message = f"still throttled after {patience.waited:.0f} s"
+            if patience.waited + error.wait > _LONGEST_WAIT:
+                message = f"its Retry-After asks for {error.wait:.0f} s, which is too long to wait"
+            raise PrometheusError(f"{error.problem}: {message}", advice=error.advice) from None
 
     def _asked(self, ask: Callable[[], Answer]) -> Answer:
         self.queries += 1
@@ -397,7 +416,7 @@ class Client:
             is_slow = response.elapsed.total_seconds() > _SLOW_REFUSAL * self._timeout
             return (_SlowError if is_slow else QueryError)(f"{problem}: the server refused a query", advice=if_large)
         if wait or status == HTTPStatus.TOO_MANY_REQUESTS:
-            return _TransientError(problem, wait, advice=if_down)
+            return _ThrottledError(problem, wait, advice=if_down)
         if has_reason:
             return _SlowError(problem, advice=f"{if_down}. If a query is too large, {self._less}")
         return (_SlowError if status == HTTPStatus.GATEWAY_TIMEOUT else _TransientError)(problem, advice=if_down)

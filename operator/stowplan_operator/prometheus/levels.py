@@ -28,6 +28,15 @@ class _Range(NamedTuple):
     query: str
     step: int
     length: int = TWO_WEEKS
+    every: int = 0
+    """If this is set, a step has the highest value of the query, which is evaluated so many seconds apart."""
+
+    def over_span(self, span: int) -> str:
+        """Return the query for a step of `span` seconds."""
+        if not self.every:
+            return self.query
+        # Prometheus 2 includes the start of a range, which belongs to the step before.
+        return f"max_over_time(({self.query})[{span - 1}s:{self.every}s])"
 
 
 class _LevelQueries(_LookbackQueries):
@@ -58,8 +67,7 @@ class _LevelQueries(_LookbackQueries):
 
 def _highest(query: str, step: int, every: int, length: int = TWO_WEEKS) -> _Range:
     """Return the highest value in each step, of a query that is evaluated `every` few seconds."""
-    # Prometheus 2 includes the start of a range, which belongs to the step before.
-    return _Range(f"max_over_time(({query})[{step - 1}s:{every}s])", step, length)
+    return _Range(query, step, length, every)
 
 
 def read_weeks(
@@ -83,7 +91,10 @@ def read_weeks(
         found = {}
         for done, (signal, asked) in enumerate(ranges.items()):
             report(title, done, len(ranges))
-            found[signal] = reader.over(asked.query, end - asked.length + 1, asked.step)
+            if asked.step == DAY:
+                found[signal] = reader.daily(asked.over_span, asked.length)
+            else:
+                found[signal] = reader.over(asked.over_span(asked.step), end - asked.length + 1, asked.step)
             if warned := client.partial:
                 raise PrometheusError(f"{client.name} warned that the data may be partial: {some_of(warned)}")
         return found

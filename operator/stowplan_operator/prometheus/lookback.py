@@ -26,7 +26,9 @@ _SCRAPES_PER_RATE: Final = 4
 _RATE_WINDOW: Final = 300
 _MAPPED: Final = "container_memory_mapped_file"
 _FEWEST_COARSE: Final = 24
-_RETRY_SPANS: Final = (48 * HOUR, 6 * HOUR)
+_LONGEST_SPAN: Final = 24 * HOUR
+"""Prometheus holds all series of a request's span in memory, and every pod and Job that has ended adds some."""
+_RETRY_SPANS: Final = (_LONGEST_SPAN, 6 * HOUR)
 """After a warning, a query is asked again in requests of at most so many seconds."""
 
 
@@ -81,25 +83,43 @@ class _Reader:
     def __init__(self, client: Client, queries: Queries, end: int) -> None:
         self._client, self._end = client, end
         self.is_exported = bool(client.at(queries.has_exported_labels(6 * HOUR), [end]))
-        self._span = math.inf
-        self._retry_spans: list[float] = list(_RETRY_SPANS)
+        self._span = _LONGEST_SPAN
+        self._retry_spans = list(_RETRY_SPANS)
 
     def over(self, query: str, start: int, step: int, rest: str = "") -> list[Series]:
         """Evaluate a query at the multiples of `step` and at the end. Raises PrometheusError.
 
         Query frontends such as Thanos move other times back to a multiple, so the end needs an instant query, whose
         series come last. `rest` replaces the query there.
+        """
+        return self._complete(lambda: self._asked(query, start, step, rest))
+
+    def daily(self, query_of: Callable[[int], str], length: int) -> list[Series]:
+        """Evaluate a query about each day of the last `length` seconds, or about parts of a day if that is too much.
+
+        `query_of` gets the span in seconds. Raises PrometheusError.
+        """
+
+        def ask() -> list[Series]:
+            ends = reversed(range(self._end, self._end - length, -self._span))
+            found = self._client.spanning(lambda _, span: self._spelled(query_of(span)), ends, self._span)
+            return [in_usual_case(series) for series in found]
+
+        return self._complete(ask)
+
+    def _complete(self, ask: Callable[[], list[Series]]) -> list[Series]:
+        """Return an answer that the server does not call partial, if it gives one.
 
         A store warns if it is briefly away, or if a request passes its limits. Such a query is asked again in shorter
         ranges. A warning that persists stays in `Client.partial`.
         """
-        found = self._asked(query, start, step, rest)
+        found = ask()
         while self._client.partial and self._retry_spans:
             self._client.warnings.clear()
             self._span = self._retry_spans.pop(0)
-            found = self._asked(query, start, step, rest)
+            found = ask()
         if self._client.partial:
-            self._span = math.inf
+            self._span = _LONGEST_SPAN
         else:
             self._retry_spans = [min(span, self._span) for span in _RETRY_SPANS]
         return found

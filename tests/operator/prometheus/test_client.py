@@ -4,6 +4,7 @@ import gzip
 import hashlib
 import hmac
 import json
+import re
 import subprocess
 import threading
 import time
@@ -16,6 +17,7 @@ from urllib.parse import parse_qsl, quote, urlsplit
 import numpy as np
 import pytest
 
+from stowplan_autoscaling.fitting import History, Signal
 from stowplan_operator.api.connection import load_connection
 from stowplan_operator.prometheus import (
     Client,
@@ -28,6 +30,8 @@ from stowplan_operator.prometheus import (
 )
 from stowplan_operator.prometheus import client as client_module
 from stowplan_operator.prometheus.discovery import candidates_of
+from stowplan_operator.prometheus.levels import read_weeks
+from stowplan_operator.prometheus.lookback import read_long_history
 from support.prometheus import PROMETHEUS, free_port, program, serving
 
 TOKEN = "s3cr3t-t0ken"
@@ -143,10 +147,43 @@ def test_it_waits_as_often_and_as_long_as_retry_after_asks(server, monkeypatch, 
     monkeypatch.setattr(time, "sleep", waits.append)
     monkeypatch.setattr(time, "time", lambda: 1_800_000_000)
     asked = formatdate(time.time() + 20, usegmt=True) if as_date else "20"
-    server.reply = lambda _: answer() if len(server.seen) > 5 else (429, {"Retry-After": asked}, "")
+    server.reply = lambda _: answer() if len(server.seen) > 3 else (429, {"Retry-After": asked}, "")
     with client_of(server.url) as client:
         assert client.at("up", [1])[0].values.tolist() == [1]
-    assert waits == [20] * 5
+    assert waits == [20] * 3
+
+
+@pytest.mark.parametrize("headers", [{}, {"Retry-After": "5"}])
+def test_throttling_is_waited_out_for_a_minute_in_all(server, monkeypatch, headers):
+    waits = []
+    monkeypatch.setattr(time, "sleep", waits.append)
+    with Client(direct_endpoint(server.url, Credentials())) as client:
+        server.reply = lambda _: answer() if sum(waits) > 59 else (429, headers, "")
+        assert client.at("up", [1])[0].values.tolist() == [1]
+        waits.clear()
+        server.reply = lambda _: (429, headers, "")
+        with pytest.raises(PrometheusError, match="HTTP 429: still throttled after 60 s"):
+            client.at("up", [1])
+    assert sum(waits) == 60
+
+
+def test_two_weeks_are_read_a_day_at_a_time_and_a_refused_day_in_parts(server):
+    def span_of(request):
+        ranges = re.findall(r"\[(\d+)s", request.query["query"])
+        return max(map(int, ranges), default=0) + int(request.query.get("end", 0)) - int(request.query.get("start", 0))
+
+    def reply(request):
+        if "kube_replicaset_owner" in request.query["query"] and span_of(request) > 7 * 3600:
+            return 422, JSON, json.dumps({"status": "error", "error": "too many samples"})
+        return answer([(int(request.query.get("time") or request.query["end"]), "1")])
+
+    server.reply, day = reply, 86_400
+    window = History(start=19 * day, end=20 * day, step=60, coarse_step=300, rate_window=120)
+    with client_of(server.url) as client:
+        (owners,) = read_weeks(client, window, {}, lambda *_: None).of(Signal.REPLICASET_OWNERS)
+        read_long_history(client, 18 * day, 20 * day, {}, lambda *_: None)
+    assert owners.times.tolist() == list(range(6 * day + day // 4, 20 * day + 1, day // 4))
+    assert max(map(span_of, server.seen)) <= day + 3600
 
 
 def test_the_size_limit_counts_decompressed_bytes_and_splits_a_range(server, monkeypatch):
