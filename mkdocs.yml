@@ -170,6 +170,7 @@ nav:
     - operator/README.md
     - docs/contributing/architecture/plan.md
     - docs/contributing/architecture/experiment.md
+    - docs/contributing/architecture/cost.md
     - docs/contributing/architecture/cosim.md
     - docs/contributing/architecture/cluster.md
     - docs/contributing/architecture/demand.md

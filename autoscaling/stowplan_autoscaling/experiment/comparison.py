@@ -13,6 +13,7 @@ import msgspec
 from stowplan_autoscaling.inputs.keys import Key
 from stowplan_autoscaling.results.allocation import Allocation
 from stowplan_autoscaling.results.backtest import Backtest
+from stowplan_autoscaling.results.cost_choice import CostChoice
 from stowplan_autoscaling.results.coverage import Coverage
 from stowplan_autoscaling.results.node_map import AskedObjects
 from stowplan_autoscaling.results.notes import Note
@@ -287,6 +288,8 @@ class CandidateReport(ReportPart, frozen=True, kw_only=True):
     """The baseline has none."""
     control: Control | None = None
     """Set if its cost or its evictions are read against the same restarts without the change."""
+    cost_choice: CostChoice = CostChoice()
+    """How its cost was decided. `priced_by`, `gated_rise` and the `cost_against` of its control follow from this."""
 
     def predicted(self, metric: str) -> Band | None:
         """Return the values of a metric, or None if the candidate has none of its own."""
@@ -509,9 +512,6 @@ class ComparisonReport(ReportPart, frozen=True, kw_only=True):
 def read_comparison(data: bytes) -> ComparisonReport:
     """Return the report in a comparison.json, with outcomes even if it has none. Raises msgspec.ValidationError."""
     # The rules import these records.
-    from .judging.candidate_outcome import with_outcomes
+    from .judging.candidate_outcome import upgraded
 
-    report = msgspec.json.decode(data, type=ComparisonReport)
-    if any(candidate.outcome is not None for candidate in report.candidates):
-        return report
-    return with_outcomes(report)
+    return upgraded(msgspec.json.decode(data, type=ComparisonReport))

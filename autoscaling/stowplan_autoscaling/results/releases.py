@@ -106,9 +106,14 @@ class AfterReleases(ReportPart, frozen=True, kw_only=True):
         return self.rise / self.before.monthly_cost
 
     @property
+    def covers_change(self) -> bool:
+        """Return whether the releases show all that the change does to the cost."""
+        return self.is_whole_change and not self.yields_to_replay
+
+    @property
     def sets_cost(self) -> bool:
         """Return whether its effect is the candidate's difference in cost."""
-        return self.is_whole_change and self.is_clear and not self.yields_to_replay
+        return self.covers_change and self.is_clear
 
 
 ONCE_REPLACED: Final = "once rollouts have replaced the pods"

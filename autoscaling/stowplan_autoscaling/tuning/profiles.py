@@ -9,8 +9,7 @@ from typing import NamedTuple
 from stowplan_autoscaling.diff.restarts import restarts_between
 from stowplan_autoscaling.diff.scheduling import scheduling_change
 from stowplan_autoscaling.experiment.control_runs import ControlRunner
-from stowplan_autoscaling.experiment.judging.restart_costs import RestartCosts
-from stowplan_autoscaling.experiment.pricing.choice import choose_reference
+from stowplan_autoscaling.experiment.pricing.costing import Evidence, choose_cost
 from stowplan_autoscaling.experiment.release_runs import Rehearser, Replay, needs_rehearsal
 
 from .trials import Run, Trials
@@ -47,10 +46,14 @@ def credit_of(before: Run, after: Run, trials: Trials, stop: Callable[[], bool])
         if controls is None:
             return None
         control = controls.get(control.seed, control)
-    effect = rehearsal.beside_replay([new.measures], [old.measures], [control])
-    if not rehearsal.overrules(effect, replay_saves=replayed > 0):
-        costs = RestartCosts(*([run.values["cost"]] for run in (old.measures, control, new.measures)))
-        savings = {"control": -costs.own.rise, "baseline": -costs.bill.rise, "neither": 0.0}
-        return Credit(savings[choose_reference(costs)])
-    credited = rehearsal.credited(new.measures, old.measures, after.loaded.spec.duration / 1e9)
-    return Credit(old.measures.values["cost"] - credited.values["cost"])
+    hours = after.loaded.spec.duration / 3600e9
+    evidence = Evidence(
+        untouched=[old.measures],
+        changed=[new.measures],
+        control=[control],
+        hours=hours,
+        metric="cost",
+        rehearsal=rehearsal,
+    )
+    costing = choose_cost(evidence)
+    return Credit(costing.reference(old.measures).values["cost"] - costing.priced(new.measures).values["cost"])

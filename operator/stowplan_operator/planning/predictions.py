@@ -27,7 +27,7 @@ def prediction_of(report: ComparisonReport, candidate: str) -> Prediction | None
     if stated is None:
         return None
     cost = subject.reference.metrics[MONTHLY].median
-    releases = deciding_releases(side, subject.difference(MONTHLY))
+    releases = deciding_releases(side)
     if releases is not None and releases.before is not None:
         cost = releases.before.monthly_cost
     return Prediction(saving=-stated.unrounded if stated.unrounded else 0.0, cost=cost, currency=report.currency)

@@ -70,7 +70,9 @@ class Gate:
         if self.fail_on and HARM in statuses_of(report):
             return "the change does harm, and the gate asks how grave that is"
         tolerances = {found.candidate: found.tolerance for found in report.differences if found.metric == _MONTHLY}
-        may_be_loss = any((found.gated_rise or 0.0) > tolerances.get(found.name, 0.0) for found in most.candidates)
+        may_be_loss = any(
+            (found.cost_choice.gated_rise or 0.0) > tolerances.get(found.name, 0.0) for found in most.candidates
+        )
         if self._exceeds(report) or self._exceeds(most) or (may_be_loss and set(_LOSSES).intersection(self.fail_on)):
             return _NEAR_LIMIT
         return ""
@@ -88,8 +90,9 @@ def _price_bounds(answer: SmallAnswer) -> tuple[ComparisonReport, ComparisonRepo
     for candidate in report.candidates:
         price = prices.get(candidate.name, 0.0)
         least, most = answer.rises.get(candidate.name, (price, price))
-        low.append(replace(candidate, gated_rise=least))
-        high.append(replace(candidate, gated_rise=max(most, price / (1 - _PRICE_ERROR))))
+        most = max(most, price / (1 - _PRICE_ERROR))
+        low.append(replace(candidate, cost_choice=replace(candidate.cost_choice, gated_rise=least)))
+        high.append(replace(candidate, cost_choice=replace(candidate.cost_choice, gated_rise=most)))
     return replace(report, candidates=tuple(low)), replace(report, candidates=tuple(high))
 
 

@@ -42,7 +42,7 @@ from stowplan_autoscaling.experiment.judging.workloads import has_fewer_replicas
 from stowplan_autoscaling.experiment.measuring import Measures, RunCurve
 from stowplan_autoscaling.experiment.plan import Plan
 from stowplan_autoscaling.experiment.pricing.assumed_load import with_idle_rise
-from stowplan_autoscaling.experiment.pricing.choice import Prices
+from stowplan_autoscaling.experiment.pricing.costing import Costing
 from stowplan_autoscaling.experiment.today.findings import findings_of_today
 from stowplan_autoscaling.experiment.today.idle_autoscaler import nodes_of_today
 from stowplan_autoscaling.experiment.wording.summary import verdict
@@ -69,10 +69,9 @@ from stowplan_scheduler.timestamps import format_time
 
 from .allocation import allocation_of
 from .changed_curves import changed_curves
-from .controls import Controls
+from .costs import as_reported, costings_of, with_cost, with_share, without_restarts
 from .findings import explanations_of, findings_of
-from .profile_credit import ProfileCredit
-from .reviewing import rehearsal_gaps, review_of, rulings_of, with_rollouts
+from .reviewing import rehearsal_gaps, review_of, rulings_of, with_release_harms, with_rollouts
 from .settings import Settings, changes, effects_of, settings_of_all, settings_report
 from .transitions import median_transition, shrinkage, transition_gaps, with_settled_nodes
 
@@ -107,10 +106,11 @@ def report_of(
     if plan.small_run is not None:
         found = plan.small_run.in_cluster(found)
     found = _aligned(plan, _without_stopped(plan, changed, found))
-    prices = Prices(plan, changed, found)
-    priced = prices.by_requests
-    unknown = UnknownEffects(plan, changed, with_settled_nodes(prices.priced_runs()))
-    found = unknown.neutral_runs()
+    rehearsals, control_runs = rehearsals or {}, control_runs or {}
+    unknown = UnknownEffects(plan, changed, with_settled_nodes(found))
+    costings = costings_of(plan, changed, found, unknown.workloads, rehearsals, control_runs)
+    priced = {name for name, costing in costings.items() if costing.basis == "requests"}
+    found = unknown.neutral_runs(with_settled_nodes(as_reported(plan, costings, found)))
     bands = {name: _bands(plan, name, found) for name in names}
     metrics = _metrics(plan, bands, found)
     medians = {metric: each.median for metric, each in bands[plan.baseline].items()}
@@ -119,23 +119,17 @@ def report_of(
         defaults = tuple(map(_by_the_month, defaults))
     own = plan.goals if plan.first.spec.goals else ()
     by_name = {metric.name: metric for metric in metrics}
-    controls = Controls(plan, changed, found, control_runs or {})
-    controls.keep_only_evictions({*priced, *unknown.workloads})
-    profiles = ProfileCredit(plan, found, rehearsals or {}, controls)
-    controls.keep_only_evictions(profiles.overruled)
-    controls.choose_references(prices)
-    differences = _differences(plan, metrics, profiles.credited_runs, controls, own, defaults)
+    costed = found | {cell: costings[cell.candidate].priced(found[cell]) for cell in found if cell.candidate in changed}
+    differences = _differences(plan, metrics, costed, costings, own, defaults)
     review = review_of(whole, changed)
     if review is not None:
-        review = profiles.with_harms(with_rollouts(review, whole, changed, controls.without_restarts(found)))
-        review = plan.peak.with_checks(review)
-        checked = [*rulings_of(review), *plan.peak.rulings, *profiles.side_effects(), *checked]
-    decisions = _decisions(
-        plan, changed, profiles.credited_runs, differences, defaults, by_name, checked, backtest, prices, controls
-    )
+        review = with_rollouts(review, whole, changed, without_restarts(plan, costings, found))
+        review = plan.peak.with_checks(with_release_harms(review, filter(None, rehearsals.values())))
+        checked = [*rulings_of(review), *plan.peak.rulings, *_side_effects_of_releases(costings), *checked]
+    decisions = _decisions(plan, changed, costed, differences, defaults, by_name, checked, backtest, costings)
     for name, decision in decisions.items():
-        differences |= {(name, plan.baseline, metric): judged for metric, judged in decision.differences.items()}
-    differences = {key: profiles.with_share(difference) for key, difference in differences.items()}
+        for metric, judged in decision.differences.items():
+            differences[name, plan.baseline, metric] = with_share(judged, costings[name])
     runs = {name: [each for each in _of(plan, name, found) if each is not None] for name in names}
     first = allocation_of(plan.first, runs[plan.baseline], plan.by)
     allocations = {name: allocation_of(plan.loaded[name], runs[name], plan.by, first) for name in changed}
@@ -173,10 +167,18 @@ def report_of(
         coverage = coverage_of(whole, changed, backtest, saving, of_runs, footprints=footprints)
         notes = notes_of(whole, bands, change_assumptions(whole, changed, bands, runs), is_estimate=is_estimate)
     nodes = nodes_of_today(plan) if spec.recording else ()
+    candidates = []
+    for index, name in enumerate(names):
+        side = _candidate(plan, index, bands[name], settings, found, stopped or {}, scaled)
+        side = replace(side, allocation=allocations.get(name, first), workloads=workloads.get(name, ()))
+        if name in costings:
+            side = with_cost(plan, side, costings[name], differences.get((name, plan.baseline, "costPerMonth")))
+        candidates.append(side)
+    has_further_runs = None not in rehearsals.values() and None not in control_runs.values()
     report = ComparisonReport(
         schema=SCHEMA,
         name=plan.name,
-        is_complete=profiles.is_complete and controls.is_complete and all(cell in found for cell in plan.cells),
+        is_complete=has_further_runs and all(cell in found for cell in plan.cells),
         start=format_time(spec.start),
         duration=spec.duration / 1e9,
         seeds=plan.seeds,
@@ -197,16 +199,7 @@ def report_of(
         ),
         goals=goals,
         metrics=metrics,
-        candidates=tuple(
-            replace(
-                _candidate(plan, index, bands[name], settings, found, stopped or {}, scaled),
-                allocation=allocations.get(name, first),
-                workloads=workloads.get(name, ()),
-                after_releases=profiles.effects.get(name),
-                control=controls.report_of(name),
-            )
-            for index, name in enumerate(names)
-        ),
+        candidates=tuple(candidates),
         differences=tuple(each for (_, against, _), each in differences.items() if against == plan.baseline),
         settings=settings_report(settings, effects),
         effects=effects,
@@ -235,8 +228,14 @@ def report_of(
         rulings=tuple(ruling for each in decisions.values() for ruling in each.rulings),
         needs_more_seeds=any(each.needs_more_seeds for each in decisions.values()),
     )
-    report = with_idle_requests(with_idle_rise(prices.stated_in(unknown.withheld_from(report)), whole))
+    report = with_idle_requests(with_idle_rise(unknown.withheld_from(report), whole))
     return plan.peak.stated_in(plan.small_run.stated_in(report) if plan.small_run else report)
+
+
+def _side_effects_of_releases(costings: Mapping[str, Costing]) -> Iterator[Ruling]:
+    for costing in costings.values():
+        if costing.evidence.rehearsal is not None and costing.releases is not None:
+            yield from costing.evidence.rehearsal.side_effects(yields_to_replay=costing.releases.yields_to_replay)
 
 
 def _snapshot_monthly(plan: Plan, nodes: Sequence[SurveyedNode]) -> float | None:
@@ -359,7 +358,7 @@ def _differences(
     plan: Plan,
     metrics: Sequence[MetricReport],
     found: Found,
-    controls: Controls,
+    costings: Mapping[str, Costing],
     own: Sequence[Goal],
     outcomes: Sequence[Goal],
 ) -> dict[tuple[str, str, str], Difference]:
@@ -368,10 +367,10 @@ def _differences(
     rules = {goal.metric: goal for goal in (*outcomes, *own)}
     names = [candidate.name for candidate in plan.candidates]
     result: dict[tuple[str, str, str], Difference] = {}
-    comparable = controls.without_restarts(found)
+    comparable = without_restarts(plan, costings, found)
     for name, against in sorted(permutations(names, 2), key=lambda pair: pair[1] != plan.baseline):
         if against == plan.baseline:
-            seeds = [(run, controls.reference(name, today)) for run, today in _seeds(plan, name, against, found)]
+            seeds = [(run, costings[name].reference(today)) for run, today in _seeds(plan, name, against, found)]
         else:
             seeds = _seeds(plan, name, against, comparable)
         for metric in metrics:
@@ -404,8 +403,7 @@ def _decisions(
     metrics: Mapping[str, MetricReport],
     checked: Sequence[Ruling],
     backtest: Backtest | None,
-    prices: Prices,
-    controls: Controls,
+    costings: Mapping[str, Costing],
 ) -> dict[str, Decision]:
     """Return the judge's decision about each candidate but the baseline."""
     goals = [goal.metric for goal in plan.goals] if plan.first.spec.goals else []
@@ -414,16 +412,16 @@ def _decisions(
     decisions = {}
     for name, change in changed.items():
         untouched = _seeds(plan, name, plan.baseline, found)
-        seeds = [(run, controls.reference(name, today, only=judged)) for run, today in untouched]
+        seeds = [(run, costings[name].reference(today, only=judged)) for run, today in untouched]
         case = case_of(
             plan.first,
             plan.loaded[name],
             change,
             seeds,
             cost_error,
-            is_priced=name in prices.by_requests,
-            explains_nodes=prices.explains_nodes(name),
-            has_control=controls.sets_cost(name),
+            is_priced=costings[name].basis == "requests",
+            explains_nodes=costings[name].evidence.price.explains_nodes,
+            has_control=costings[name].against is not None,
         )
         own = [each for metric in judged if (each := differences.get((name, plan.baseline, metric)))]
         decisions[name] = judge(case, own, metrics, checked, goals)

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterator, Mapping, Sequence
+from collections.abc import Iterable, Iterator, Mapping, Sequence
 from typing import TYPE_CHECKING
 
 import msgspec
@@ -35,6 +35,7 @@ from stowplan_scheduler.timestamps import format_time
 if TYPE_CHECKING:
     from stowplan_autoscaling.diff.effects import Changes
     from stowplan_autoscaling.experiment.executors.cell import Cell
+    from stowplan_autoscaling.experiment.judging.releases import Rehearsal
     from stowplan_autoscaling.experiment.measuring import Measures
     from stowplan_autoscaling.experiment.plan import Plan
     from stowplan_autoscaling.loading.load import LoadedSimulation
@@ -110,6 +111,14 @@ def with_rollouts(review: Review, plan: Plan, changed: Mapping[str, Changes], fo
     return msgspec.structs.replace(
         review, findings=tuple(findings), slowed=tuple(slowed), rehearsed=tuple(compared), rebuilt=tuple(rebuilt)
     )
+
+
+def with_release_harms(review: Review, rehearsals: Iterable[Rehearsal]) -> Review:
+    """Return the review with the harm that only the releases under a profile show."""
+    known = {(finding.candidate, finding.workload) for finding in review.findings}
+    harms = (harm for rehearsal in rehearsals for harm in rehearsal.harms())
+    new = [harm for harm in harms if (harm.candidate, harm.workload) not in known]
+    return msgspec.structs.replace(review, findings=(*review.findings, *new))
 
 
 def rehearsal_gaps(plan: Plan, candidate: str) -> list[Gap]:

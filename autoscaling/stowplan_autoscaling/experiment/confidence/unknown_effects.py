@@ -58,11 +58,11 @@ class UnknownEffects:
             self.gaps[name] += self._near_limits(name)
             self.gaps[name] += self._growing_waits(name)
 
-    def neutral_runs(self) -> dict[Cell, Measures]:
+    def neutral_runs(self, found: Mapping[Cell, Measures]) -> dict[Cell, Measures]:
         """Return the runs with the baseline's value for each unknown figure, so that it is neither harm nor gain."""
-        baseline = {cell.seed: run.values for cell, run in self._found.items() if cell.candidate == self._plan.baseline}
-        runs = dict(self._found)
-        for cell, run in self._found.items():
+        baseline = {cell.seed: run.values for cell, run in found.items() if cell.candidate == self._plan.baseline}
+        runs = dict(found)
+        for cell, run in found.items():
             if cell.candidate not in self.workloads or cell.seed not in baseline:
                 continue
             unknown = self._metrics(self.workloads[cell.candidate])

@@ -19,7 +19,7 @@ from stowplan_autoscaling.results.backtest import Backtest
 
 from .no_effect import no_effect
 from .side_effects import side_effects_of
-from .stated_cost import gated_rises, stated_cost
+from .stated_cost import earlier_cost_choice, gated_rises, stated_cost
 from .subject import Subject
 
 POOR_BACKTEST: Final = 0.1
@@ -34,6 +34,16 @@ def with_outcomes(report: ComparisonReport) -> ComparisonReport:
         for candidate in report.candidates
     )
     return replace(report, candidates=candidates)
+
+
+def upgraded(report: ComparisonReport) -> ComparisonReport:
+    """Return a stored comparison with the records that the release that wrote it did not have."""
+    candidates = tuple(
+        side if side.cost_choice.rule else replace(side, cost_choice=earlier_cost_choice(Subject(report, side)))
+        for side in report.candidates
+    )
+    report = replace(report, candidates=candidates)
+    return report if any(side.outcome is not None for side in candidates) else with_outcomes(report)
 
 
 def candidate_outcome(subject: Subject) -> CandidateOutcome:

@@ -14,7 +14,6 @@ from msgspec.structs import replace
 from stowplan_autoscaling.experiment.amounts import counted, money, share_of
 from stowplan_autoscaling.experiment.checks.failures import failed_check
 from stowplan_autoscaling.experiment.comparison import Ruling
-from stowplan_autoscaling.inputs.formats.amounts import HOURS_PER_MONTH
 from stowplan_autoscaling.results.findings.causes.constraint import Constraint
 from stowplan_autoscaling.results.levels import rounded
 from stowplan_autoscaling.results.releases import (
@@ -29,7 +28,6 @@ from stowplan_autoscaling.results.releases import (
 )
 from stowplan_autoscaling.spec.errors import some_of
 
-from .outcomes import COSTS
 from .statistics import Sample, Weight, weigh
 
 if TYPE_CHECKING:
@@ -100,21 +98,6 @@ class Rehearsal:
             replayed_rise=min(billed, max(own, 0.0)),
             yields_to_replay=self.is_mostly_jobs or matters_more,
         )
-
-    def overrules(self, effect: AfterReleases, *, replay_saves: bool) -> bool:
-        """Return whether the releases set the cost in place of the replay. `effect` is that of `beside_replay`."""
-        has_all_pods = effect.is_whole_change and not self.moves_jobs
-        return effect.sets_cost or (has_all_pods and (effect.restarts_one_side or replay_saves))
-
-    def credited(self, run: Measures, baseline: Measures, seconds: float) -> Measures:
-        """Return a candidate's replay of so many seconds, with the baseline's costs plus the profile's effect."""
-        effect, hours, nodes = self.effect, seconds / 3600, 0.0
-        if effect.is_clear and effect.before and effect.after:
-            nodes = effect.after.nodes - effect.before.nodes
-        rises = {_MONTHLY: effect.rise, "cost": effect.rise * hours / HOURS_PER_MONTH, "nodeHours": nodes * hours}
-        known = (metric for metric in COSTS if metric in run.values and metric in baseline.values)
-        costs = {metric: rounded(baseline.values[metric] + rises[metric]) for metric in known}
-        return replace(run, values=run.values | costs)
 
     def harms(self) -> Iterator[StaticFinding]:
         """Yield a finding for each workload whose pods lack a node only with the profile, in every seed."""

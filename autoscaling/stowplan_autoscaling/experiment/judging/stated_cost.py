@@ -14,6 +14,7 @@ from stowplan_autoscaling.experiment.comparison import (
     GatedRise,
     StatedCost,
 )
+from stowplan_autoscaling.results.cost_choice import CostBasis, CostChoice
 from stowplan_autoscaling.results.levels import rounded
 from stowplan_autoscaling.results.releases import AfterReleases
 
@@ -34,7 +35,7 @@ def stated_cost(subject: Subject) -> StatedCost | None:
     cost = subject.difference(_MONTHLY)
     if cost is None or subject.has_gaps or not report.is_complete:
         return None
-    releases = deciding_releases(candidate, cost)
+    releases = deciding_releases(candidate)
     if releases is not None and releases.before is None:
         return None
     doubt = doubt_of(report, cost) if cost.median else ""
@@ -73,14 +74,15 @@ def gated_rises(subject: Subject) -> Iterator[GatedRise]:
             yield GatedRise(
                 basis="replay", monthly=releases.replayed_rise, share=_share(subject, releases.replayed_rise)
             )
-    if candidate.gated_rise is None:
+    gated = candidate.cost_choice.gated_rise
+    if gated is None:
         if rise > 0:
             yield GatedRise(basis="difference", monthly=rise, share=cost.share)
-    elif candidate.gated_rise > 0:
+    elif gated > 0:
         yield GatedRise(
-            basis="requests" if _is_above(candidate.gated_rise, cost.median) else "difference",
-            monthly=candidate.gated_rise,
-            share=_share(subject, candidate.gated_rise),
+            basis="requests" if _is_above(gated, cost.median) else "difference",
+            monthly=gated,
+            share=_share(subject, gated),
         )
 
 
@@ -119,14 +121,11 @@ def cost_by_seed(report: ComparisonReport, name: str) -> list[float]:
     cost = next((found for found in report.differences if (found.candidate, found.metric) == (name, _MONTHLY)), None)
     if cost is None:
         return []
-    subject = Subject(report, next(candidate for candidate in report.candidates if candidate.name == name))
-    is_read = cost.outcome != "no difference" or _is_controlled_rise(subject.candidate, cost)
-    if subject.candidate.gated_rise is None and (not is_read or is_negligible(cost)):
+    candidate = next(candidate for candidate in report.candidates if candidate.name == name)
+    is_read = cost.outcome != "no difference" or _is_controlled_rise(candidate, cost)
+    if candidate.cost_choice.gated_rise is None and (not is_read or is_negligible(cost)):
         return []
-    if (releases := deciding_releases(subject.candidate, cost)) is not None:
-        return list(releases.rises) if releases.sets_cost else []
-    pairs = zip(subject.reference.metrics[_MONTHLY].values, subject.candidate.metrics[_MONTHLY].values, strict=True)
-    return [new - old for old, new in pairs if old is not None and new is not None]
+    return list(candidate.cost_choice.rises)
 
 
 def supported(value: float, amounts: Sequence[float], least: float = -inf) -> float:
@@ -145,17 +144,30 @@ def supported(value: float, amounts: Sequence[float], least: float = -inf) -> fl
     return short if short >= least else round(short + 10.0**-places, places)
 
 
-def deciding_releases(candidate: CandidateReport, cost: Difference | None) -> AfterReleases | None:
+def deciding_releases(candidate: CandidateReport) -> AfterReleases | None:
     """Return a candidate's rehearsed releases if they, and not its replay, are the answer about its cost."""
-    effect = candidate.after_releases
-    if effect is None or cost is None or not effect.is_whole_change or effect.yields_to_replay:
-        return None
-    return effect if effect.is_clear or cost.outcome == "no difference" else None
+    return candidate.after_releases if candidate.cost_choice.basis == "releases" else None
+
+
+def earlier_cost_choice(subject: Subject) -> CostChoice:
+    """Return the record of a cost from the fields that releases before 0.13.0 stored."""
+    candidate, cost, effect = subject.candidate, subject.difference(_MONTHLY), subject.candidate.after_releases
+    if cost is None:
+        return candidate.cost_choice
+    if effect is not None and effect.covers_change and (effect.is_clear or cost.outcome == "no difference"):
+        rises = effect.rises if effect.is_clear else ()
+        return CostChoice(basis="releases", rises=rises, gated_rise=candidate.gated_rise)
+    basis: CostBasis = candidate.priced_by
+    if (control := candidate.control) and _MONTHLY in control.metrics and control.cost_against != "baseline":
+        basis = "zero" if control.cost_against == "neither" else "control"
+    pairs = zip(subject.reference.metrics[_MONTHLY].values, candidate.metrics[_MONTHLY].values, strict=True)
+    rises = tuple(new - old for old, new in pairs if old is not None and new is not None)
+    return CostChoice(basis=basis, rises=rises, gated_rise=candidate.gated_rise)
 
 
 def _is_priced_rise(candidate: CandidateReport, cost: Difference) -> bool:
     """Return whether a candidate is known to cost more, however little that is of the cluster's cost."""
-    return candidate.priced_by == "requests" and cost.median > 0 and not cost.is_noise
+    return candidate.cost_choice.basis == "requests" and cost.median > 0 and not cost.is_noise
 
 
 def _is_controlled_rise(candidate: CandidateReport, cost: Difference) -> bool:
@@ -166,6 +178,6 @@ def _is_controlled_rise(candidate: CandidateReport, cost: Difference) -> bool:
 
 def _is_small_saving(report: ComparisonReport, cost: Difference) -> bool:
     for candidate in report.candidates:
-        if candidate.name == cost.candidate and candidate.priced_by == "requests":
+        if candidate.name == cost.candidate and candidate.cost_choice.basis == "requests":
             return candidate.may_free_no_node
     return report.backtest is not None and -LEAST_SAVING < (cost.share or 0.0) < 0

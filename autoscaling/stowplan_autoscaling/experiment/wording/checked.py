@@ -15,6 +15,7 @@ from stowplan_autoscaling.experiment.judging.stated_cost import (
     is_negligible,
 )
 from stowplan_autoscaling.experiment.judging.subject import Subject
+from stowplan_autoscaling.results.cost_choice import CostRule
 from stowplan_autoscaling.text.blocks import Listing
 from stowplan_autoscaling.text.clauses import sentence
 from stowplan_autoscaling.text.durations import seconds
@@ -30,6 +31,17 @@ from .transitions import present_cost, remaining_nodes, transition_line
 from .verdict import COST_DOUBTS, Verdict, cost_of, is_open
 
 _BY_REQUESTS: Final = "The change is priced by its requests, and may add or remove no node."
+_COST_RULES: Final[dict[CostRule, str]] = {
+    "clear-releases": "the nodes after rollouts with and without the profile",
+    "unclear-releases": "rollouts with and without the profile, which give no clear difference",
+    "small-change": "the price of the requests, because the change is small for its pool",
+    "one-time-jobs": "the nodes, against a run that has the same one-time Jobs",
+    "requests-grow": "the nodes, against the untouched cluster, because the requests grow",
+    "smaller-saving": "the nodes, against the untouched cluster, because that gives the smaller saving",
+    "no-saving": "the nodes, and counts as zero, because they cost less than a restart alone but not less than today",
+    "same-restarts": "the nodes, against a run with the same restarts",
+    "measured": "the nodes, against the untouched cluster",
+}
 _SETTLES: Final = "The simulated autoscaler changes today's nodes even without this change."
 _BEHIND_HARM: Final = frozenset({"released-since-peak", "sidecars", "no-autoscaler", "assumed-load", "boot-time"})
 """These notes say why pods find no room or are too few, so an answer about harm shows them too."""
@@ -137,6 +149,8 @@ def _doubts(subject: Subject) -> list[str]:
 def _basis(subject: Subject) -> list[str]:
     report, candidate = subject.report, subject.candidate
     lines = [parts.cost_range(report, candidate.name), _cost_doubt(subject)]
+    if cost_of(report, candidate) and (basis := _COST_RULES.get(candidate.cost_choice.rule)):
+        lines.append(f"The difference in cost is based on {basis}.")
     rebuilt = report.review.rebuilt_of(candidate.name) if report.review else None
     if rebuilt and not rebuilt.after.missing_pods and _is_evaluated(subject):
         lines.append("Every pod still finds a node once pods and nodes are replaced.")

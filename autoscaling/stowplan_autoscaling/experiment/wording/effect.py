@@ -124,7 +124,12 @@ def _course(course: RolloutCourse) -> str:
 def saving_source(subject: Subject, cost: Difference) -> str:
     """Return a sentence on the part of a saving that fewer nodes do not explain, or "" if that part is small."""
     before, after = subject.reference, subject.candidate
-    if after.priced_by != "nodes" or "nodes.mean" not in after.metrics or not mean_nodes(before) or cost.median >= 0:
+    if (
+        after.cost_choice.basis == "requests"
+        or "nodes.mean" not in after.metrics
+        or not mean_nodes(before)
+        or cost.median >= 0
+    ):
         return ""
     by_count = before.metrics[parts.MONTHLY].median * (1 - mean_nodes(after) / mean_nodes(before))
     part = 1 - by_count / -cost.median

@@ -183,7 +183,7 @@ def _to_apply(subject: Subject, asked: Asked, *, is_alone: bool) -> tuple[str, s
         best = GivenChange(["--patch", patches.folder]) if patches and not asked.files else None
         return _drill("try that alternative under more load", "traffic", replace(asked, change=best))
     cost = subject.difference(parts.MONTHLY)
-    releases = deciding_releases(subject.candidate, cost)
+    releases = deciding_releases(subject.candidate)
     is_undo = report.review is not None and report.review.undo is not None
     if stated_change(subject) > 0 and _only_lowers_requests(diff) and not is_undo and not subject.fixed():
         return "keep the requests as they are. This saves nothing", ""

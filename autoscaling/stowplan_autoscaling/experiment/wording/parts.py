@@ -297,7 +297,12 @@ def _figure(candidate: CandidateReport, metric: MetricReport, difference: Differ
     if difference is None or (difference.outcome == "no difference" and difference.backtest_error is None):
         return Cell(value)
     moved, control = change(difference, metric.unit), candidate.control
-    if metric.name == MONTHLY and control is not None and control.moves_cost and control.cost_against == "control":
+    if (
+        metric.name == MONTHLY
+        and control is not None
+        and control.moves_cost
+        and candidate.cost_choice.basis == "control"
+    ):
         moved += " vs. one-time" if control.jobs else " vs. restart"
     if difference.backtest_error is not None:
         return Cell(value, change=moved)

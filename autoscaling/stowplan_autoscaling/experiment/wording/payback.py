@@ -107,7 +107,7 @@ def _obstacle(report: ComparisonReport, without: CandidateReport, cost: Differen
         return "its undo is not evaluated"
     if not report.seeds:
         return "its undo was not simulated"
-    if (effect := without.after_releases) is not None and effect.is_whole_change and not effect.yields_to_replay:
+    if (effect := without.after_releases) is not None and effect.covers_change:
         if effect.obstacle:
             return why_unknown(effect)
         was_to_save = (

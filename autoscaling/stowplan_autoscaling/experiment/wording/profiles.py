@@ -40,7 +40,7 @@ def with_credited_cost(report: ComparisonReport, candidate: CandidateReport) -> 
         figures = {_MONTHLY: state.monthly_cost, "nodes.mean": state.nodes, "nodes.settled": state.nodes}
         bands = {name: replace(band, median=figures.get(name, band.median)) for name, band in candidate.metrics.items()}
         return replace(candidate, metrics=bands)
-    if has_own_nodes(candidate) and candidate.priced_by == "nodes":
+    if has_own_nodes(candidate) and candidate.cost_choice.basis != "requests":
         return candidate
     baseline = next(side for side in report.candidates if side.is_baseline)
     for cost in report.differences:
@@ -73,7 +73,7 @@ def profile_lines(candidate: CandidateReport, cost: Difference | None, currency:
     effect = candidate.after_releases
     if effect is None or cost is None:
         return []
-    if deciding_releases(candidate, cost):
+    if deciding_releases(candidate):
         return [] if cost.outcome == "no difference" else [_freed(effect)]
     return [_own_share(effect, currency), _freed(effect)]
 

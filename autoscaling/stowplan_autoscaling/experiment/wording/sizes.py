@@ -57,7 +57,7 @@ def comparison_blocks(subject: Subject) -> list[Block]:
     if report.review is not None and report.review.diff is not None and not report.only:
         # A commit may touch many workloads, of which few change their size.
         effects = list(filter(_is_resized, effects))
-    releases = deciding_releases(candidate, subject.difference(parts.MONTHLY))
+    releases = deciding_releases(candidate)
     rows = _release_rows(report, releases) if releases else _cluster_rows(subject)
     blocks: list[Block] = []
     if len(effects) == 1 and not report.only and not releases:
@@ -156,7 +156,7 @@ def _cluster_rows(subject: Subject) -> list[_Row]:
     else:
         rows = [(_NODE_HOURS, _number(before), _number(after))]
     others: list[_Row] = []
-    is_by_nodes = changed.priced_by == "nodes" and has_own_nodes(changed)
+    is_by_nodes = changed.cost_choice.basis != "requests" and has_own_nodes(changed)
     if is_by_nodes and "nodes.mean" in today.metrics and "nodes.mean" in changed.metrics:
         others.append(_side_by_side("Nodes", mean_nodes(today), mean_nodes(changed)))
     # More evictions are a side effect, which has a line of its own.

@@ -10,7 +10,7 @@ from stowplan_autoscaling.text.clauses import sentence
 
 def is_priced_by_requests(candidate: CandidateReport, cost: Difference) -> bool:
     """Return whether a candidate's difference in cost is the price of its requests, and is not noise."""
-    return candidate.priced_by == "requests" and bool(cost.median) and not cost.is_noise
+    return candidate.cost_choice.basis == "requests" and bool(cost.median) and not cost.is_noise
 
 
 def awaits_cost(report: ComparisonReport) -> bool:

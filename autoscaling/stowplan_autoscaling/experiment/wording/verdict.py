@@ -299,7 +299,7 @@ def _effect(subject: Subject) -> str:
     cost = subject.difference(parts.MONTHLY)
     rebuilt = report.review.rebuilt_of(candidate.name) if report.review else None
     later = sentence(later_cost(rebuilt)) if rebuilt and rebuilt.costs_more else ""
-    releases = deciding_releases(candidate, cost)
+    releases = deciding_releases(candidate)
     stated = candidate_outcome(subject).cost
     if stated is not None and stated.monthly:
         verb = "May save" if stated.doubt == "small-saving" else "Saves"

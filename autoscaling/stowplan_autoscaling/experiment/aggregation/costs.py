@@ -1,0 +1,137 @@
+"""Gather the evidence for `choose_cost`, and derive a comparison's stored fields from what it decides."""
+
+from __future__ import annotations
+
+import dataclasses
+from collections.abc import Collection, Mapping
+from typing import TYPE_CHECKING
+
+from msgspec.structs import replace
+
+from stowplan_autoscaling.diff.restarts import eases_consolidation, edits_scale_down, restarts_between
+from stowplan_autoscaling.experiment.comparison import CandidateReport, Control, Difference
+from stowplan_autoscaling.experiment.edit_effect import RunState, is_in
+from stowplan_autoscaling.experiment.judging.outcomes import BILLS
+from stowplan_autoscaling.experiment.judging.statistics import band, quantile
+from stowplan_autoscaling.experiment.pricing.choice import Prices
+from stowplan_autoscaling.experiment.pricing.costing import OF_NODES, Costing, Evidence, choose_cost
+from stowplan_autoscaling.results.levels import rounded
+
+from .findings import findings_of
+from .transitions import settled_nodes
+
+if TYPE_CHECKING:
+    from stowplan_autoscaling.diff.effects import Changes
+    from stowplan_autoscaling.experiment.executors.cell import Cell
+    from stowplan_autoscaling.experiment.judging.releases import Rehearsal
+    from stowplan_autoscaling.experiment.measuring import Measures
+    from stowplan_autoscaling.experiment.plan import Plan
+
+
+def costings_of(
+    plan: Plan,
+    changed: Mapping[str, Changes],
+    found: Mapping[Cell, Measures],
+    unknown: Collection[str],
+    rehearsals: Mapping[str, Rehearsal | None],
+    control_runs: Mapping[str, Mapping[int, Measures] | None],
+) -> dict[str, Costing]:
+    """Return the decision about the cost of each change. `unknown` names those whose effect cannot be predicted."""
+    prices, untouched = Prices(plan, changed, found), _by_seed(found, plan.baseline)
+    costings = {}
+    for name, changes in changed.items():
+        runs = [run for seed, run in _by_seed(found, name).items() if seed in untouched]
+        evidence = Evidence(
+            untouched=[untouched[run.seed] for run in runs],
+            changed=runs,
+            hours=plan.first.spec.duration / 3600e9,
+            has_unknown_effect=name in unknown,
+            price=prices.of(name),
+            rehearsal=rehearsals.get(name),
+        )
+        before, after = plan.first, plan.loaded[name]
+        if (controls := control_runs.get(name)) and (restarts := restarts_between(before, after)):
+            paired = (controls[run.seed] for run in runs)
+            control = [replace(run, values=run.values | {"nodes.settled": settled_nodes(run)}) for run in paired]
+            controlled = dataclasses.replace(
+                evidence, control=control, adds_jobs=bool(restarts.jobs), added_requests=prices.added_requests(name)
+            )
+            cost = controlled.restart_costs.restarts
+            # Such a policy keeps nodes away for good, while a restart frees them only until the next peak.
+            frees_nodes = edits_scale_down(changes.records) or eases_consolidation(before, after)
+            if not (frees_nodes and cost.rise < -cost.tolerance):
+                evidence = controlled
+        costings[name] = choose_cost(evidence)
+    return costings
+
+
+def as_reported(plan: Plan, costings: Mapping[str, Costing], found: Mapping[Cell, Measures]) -> dict[Cell, Measures]:
+    """Return the runs for the stored `metrics`, which have the price of the requests where that sets the cost."""
+    runs, untouched = dict(found), _by_seed(found, plan.baseline)
+    for cell, run in found.items():
+        costing = costings.get(cell.candidate)
+        if costing is not None and costing.basis == "requests" and cell.seed in untouched:
+            runs[cell] = replace(costing.priced(run), transition=untouched[cell.seed].transition)
+    return runs
+
+
+def without_restarts(
+    plan: Plan, costings: Mapping[str, Costing], found: Mapping[Cell, Measures]
+) -> dict[Cell, Measures]:
+    """Return the runs less the effect of their restarts, so that candidates with other controls can be compared."""
+    runs, untouched = dict(found), _by_seed(found, plan.baseline)
+    for cell, run in found.items():
+        if cell.candidate in costings and (today := untouched.get(cell.seed)):
+            figures = costings[cell.candidate].stand_ins(today)
+            names = (name for name in figures if name in run.values)
+            own = {name: rounded(run.values[name] - figures[name] + today.values[name]) for name in names}
+            runs[cell] = replace(run, values=run.values | own)
+    return runs
+
+
+def with_share(difference: Difference, costing: Costing) -> Difference:
+    """Return a difference that the releases set with their share and their seeds, and any other as it is."""
+    effect = costing.releases
+    if effect is None or difference.metric not in BILLS or not effect.sets_cost or effect.share is None:
+        return difference
+    scale = difference.median / effect.rise
+    low, high = rounded(min(effect.rises) * scale), rounded(max(effect.rises) * scale)
+    return replace(difference, share=rounded(effect.share), low=low, high=high, is_indicative=False)
+
+
+def with_cost(plan: Plan, candidate: CandidateReport, costing: Costing, cost: Difference | None) -> CandidateReport:
+    """Return a candidate with the record of its cost, and the fields that follow from that record."""
+    choice = costing.record(cost)
+    return replace(
+        candidate,
+        cost_choice=choice,
+        priced_by="requests" if choice.basis == "requests" else "nodes",
+        gated_rise=choice.gated_rise,
+        may_free_no_node=choice.basis == "requests" and costing.evidence.price.may_free_no_node,
+        after_releases=costing.releases,
+        control=_control(plan, candidate, costing) if costing.evidence.control else None,
+    )
+
+
+def _control(plan: Plan, candidate: CandidateReport, costing: Costing) -> Control:
+    runs = costing.evidence.control
+    names = candidate.metrics.keys() & ({"evictions", *OF_NODES} if costing.against else {"evictions"})
+    bands = {name: band([run.values.get(name) for run in runs]) for name in sorted(names)}
+    restarts = restarts_between(plan.first, plan.loaded[candidate.name])
+    assert restarts is not None
+    restarted = RunState(findings_of({run.seed: run for run in runs}))
+    today = findings_of({run.seed: run for run in costing.evidence.untouched})
+    return Control(
+        workloads=tuple(sorted(restarts.workloads)),
+        nodes=len(restarts.nodes),
+        jobs=tuple(sorted(restarts.jobs)),
+        metrics={name: values for name, values in bands.items() if values is not None},
+        moves_cost=costing.against is not None and costing.evidence.restart_costs.restarts_matter,
+        cost_against=costing.against or "control",
+        ended_findings=tuple(found for found in today if not is_in(found, restarted)),
+        unused_commitment=quantile([run.unused_commitment for run in runs], 0.5),
+    )
+
+
+def _by_seed(found: Mapping[Cell, Measures], candidate: str) -> dict[int, Measures]:
+    return {cell.seed: found[cell] for cell in sorted(found) if cell.candidate == candidate}

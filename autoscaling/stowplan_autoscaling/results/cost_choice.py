@@ -1,0 +1,33 @@
+"""The record of how a change was priced. docs/contributing/architecture/cost.md has the rules."""
+
+from __future__ import annotations
+
+from typing import Literal
+
+from .report import ReportPart
+
+CostBasis = Literal["unknown", "releases", "requests", "control", "zero", "nodes"]
+CostRule = Literal[
+    "",
+    "effect-unknown",
+    "clear-releases",
+    "unclear-releases",
+    "small-change",
+    "one-time-jobs",
+    "requests-grow",
+    "smaller-saving",
+    "no-saving",
+    "same-restarts",
+    "measured",
+]
+
+
+class CostChoice(ReportPart, frozen=True, kw_only=True):
+    """What a candidate's difference in cost is read from. Results of earlier releases have no `rule`."""
+
+    basis: CostBasis = "nodes"
+    rule: CostRule = ""
+    rises: tuple[float, ...] = ()
+    """The monthly rise in each seed. With the basis "zero", it is the measured one, which does not count."""
+    gated_rise: float | None = None
+    """The monthly rise that a cost gate reads in place of the difference, even if that is noise."""
