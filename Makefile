@@ -286,6 +286,10 @@ test-small-run: venv ## 200 random edits of 20 clusters, checked against the nod
 test-rebuilt: venv ## 150 random edits of pools, policies and placement, checked against runs that replace all pods and nodes (ARGS="--first 150 --count 50 --keep DIR")
 	PYTHONPATH=tests $(BIN)/python -m support.rebuilt_trial $(ARGS)
 
+.PHONY: check-rates
+check-rates: venv ## print the built-in rates that differ from a catalog's prices (CATALOG=FILE ARGS="--region eu-west-1")
+	@PYTHONPATH=tests $(BIN)/python -m support.check_rates $(CATALOG) $(ARGS)
+
 .PHONY: bench-plan
 bench-plan: venv ## plan, drill and tune on a typical cluster, beside the last release (needs prometheus); ARGS="--hours 2" shortens its day
 	@$(BIN)/python tests/benchmarks/typical_plan.py $(ARGS)

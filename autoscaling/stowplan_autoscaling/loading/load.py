@@ -58,6 +58,7 @@ from .kubernetes_version import check_version
 from .manifests import Files, Manifest, Manifests
 from .node_groups import nodes_of
 from .pools.autoscaler_groups import not_simulated, with_node_groups
+from .pools.estimation import Estimation
 from .pools.failing_pools import failing_pool_gaps, faults_among
 from .pools.instance_types import Estimate
 from .pools.sample_nodes import without_samples
@@ -111,6 +112,7 @@ class LoadedSimulation:
     node_offers: Mapping[str, Offer] = field(default_factory=dict)
     prices: PriceBook = NO_PRICES
     estimated_prices: frozenset[Estimate] = frozenset()
+    estimation: Estimation = field(default_factory=Estimation)
     recording: Recorded | None = None
     timeline: Timeline = field(default_factory=Timeline)
     frozen: Frozen | None = None
@@ -474,6 +476,7 @@ def _loaded(
         storage=storage.objects,
         node_offers=supply.node_offers,
         estimated_prices=supply.estimates,
+        estimation=supply.estimation,
         warnings=tuple(notices.texts),
         gaps=tuple(notices.gaps),
         digest=_digest(simulation, files.digests, candidate, code),

@@ -1,17 +1,19 @@
-"""The built-in generic catalog: common shapes at linear prices. Every cost that rests on it is an estimate."""
+"""Estimate the shapes and prices of instance types, from the table of rates or else from flat rates."""
 
 from __future__ import annotations
 
 import re
 from collections.abc import Iterator
+from dataclasses import replace
 from typing import Final
 
 from .hardware import Cloud, Hardware, cloud_of
+from .rates import aws_size, cloud_rates, family_of_type
 
 PER_CPU: Final = 0.032
 PER_GIB: Final = 0.004
 PER_GPU: Final = 0.75
-"""USD per hour on demand. With these, 2 vCPUs and 8 GiB cost 0.096, as general-purpose types do in US regions."""
+"""The flat rates, in USD an hour. With these, 2 vCPUs and 8 GiB cost 0.096, as general-purpose types do in the US."""
 ARM_FACTOR: Final = 0.8
 SPOT_DISCOUNT: Final = 0.6
 GENERIC: Final = "generic-"
@@ -21,17 +23,29 @@ _GPU_SHAPES: Final = ((4, 1), (8, 1), (16, 1), (48, 4), (96, 8))
 _AWS_RATIOS: Final = {"c": 2, "m": 4, "r": 8}
 """GiB per vCPU."""
 _AZURE_RATIOS: Final = {"F": 2, "D": 4, "E": 8}
-_GCP_RATIOS: Final = {"highcpu": 1, "standard": 4, "highmem": 8}
-_BURSTABLE: Final = {"nano": 512, "micro": 1024, "small": 2048, "medium": 4096}
-"""MiB of the sizes of t3, t3a and t4g that have two vCPUs and less than 8 GiB."""
 _VISIBLE_MEMORY: Final = 0.88
 """A node reports at least this share of its type's advertised memory."""
+_LEAST_MEMORY: Final = 0.75
+"""A node whose memory is further than this ratio from that of its type is priced by its own shape."""
 
 
-def estimated_price(hardware: Hardware) -> float:
-    """USD per hour on demand."""
-    base = hardware.cpus * PER_CPU + hardware.memory / 1024 * PER_GIB
-    return round(base * (ARM_FACTOR if hardware.arch == "arm64" else 1) + hardware.gpus * PER_GPU, 6)
+def estimated_price(hardware: Hardware, place: str = "") -> float:
+    """Return USD per hour on demand, in a region or zone. Without a known one, it is the cloud's usual US region."""
+    family = family_of_type(hardware.name)
+    if family is None:
+        base = hardware.cpus * PER_CPU + hardware.memory / 1024 * PER_GIB
+        price = base * (ARM_FACTOR if hardware.arch == "arm64" else 1) + hardware.gpus * PER_GPU
+    else:
+        # Azure bills a size with constrained vCPUs, such as E16-4s_v5, as the whole size.
+        sold = family.shapes.get(re.sub(r"(?<=\d)-\d+", "", hardware.name))
+        if sold is not None and sold.memory * _LEAST_MEMORY <= hardware.memory <= sold.memory / _LEAST_MEMORY:
+            # A node reports less memory than is paid for, and no GPU until its driver runs.
+            hardware = replace(sold, gpus=sold.gpus or hardware.gpus)
+        per_gpu = family.per_gpu if family.gpu_model else family.per_gpu or PER_GPU
+        price = hardware.cpus * family.per_cpu + hardware.memory / 1024 * family.per_gib + hardware.gpus * per_gpu
+    if cloud := cloud_of(hardware.name):
+        price *= cloud_rates()[cloud].factor(place, family.group if family else "")
+    return round(price, 6)
 
 
 def advertised_memory(cpus: float, reported: int) -> int:
@@ -47,7 +61,7 @@ def generic_types(cloud: Cloud) -> Iterator[Hardware]:
         name = f"{GENERIC}{category}{'-arm' * (arch == 'arm64')}"
         traits = {"family": family} if cloud == "azure" else {"category": category, "family": name}
         if cloud == "aws":
-            traits["size"] = _aws_size(cpus)
+            traits["size"] = aws_size(cpus)
         if gpus:
             traits["gpu-manufacturer"] = "nvidia"
         memory = cpus * ratio * 1024
@@ -62,29 +76,24 @@ def generic_types(cloud: Cloud) -> Iterator[Hardware]:
 
 
 def names_in_family(family: str) -> list[str]:
-    """The usual sizes of an EC2 family such as m6i, or of a Google one such as n2."""
-    aws = [f"{family}.{size}" for size in (*_BURSTABLE, *map(_aws_size, _SIZES))]
-    return [*aws, *(f"{family}-{shape}-{cpus}" for shape in _GCP_RATIOS for cpus in _SIZES)]
+    """Return the types of a family such as m6i, n2 or Ds_v5. One that the table lacks gets the usual sizes of EC2."""
+    rows = [row for rates in cloud_rates().values() for row in rates.families if row.name == family]
+    return [name for row in rows for name in row.shapes] or [f"{family}.{aws_size(cpus)}" for cpus in _SIZES]
 
 
 def inferred(name: str) -> Hardware | None:
-    """The shape that a name implies, for the families whose names follow a rule."""
+    """Return a type's shape from the table. A rare or new variant of a regular series has the shape of its name."""
+    family = family_of_type(name)
+    if family is not None and name in family.shapes:
+        return family.shapes[name]
     if found := re.fullmatch(r"([cmr])(?:[5-9]|1\d)[a-z-]*\.(\d{0,2}x)?large", name):
         cpus = 4 * int(found[2][:-1] or 1) if found[2] else 2
         memory = cpus * _AWS_RATIOS[found[1]] * 1024
-    elif found := re.fullmatch(r"t(?:3|3a|4g)\.(nano|micro|small|medium|large|xlarge|2xlarge)", name):
-        cpus = {"xlarge": 4, "2xlarge": 8}.get(found[1], 2)
-        memory = _BURSTABLE.get(found[1], cpus * 4096)
-    elif found := re.fullmatch(r"(?:e2|n2|n2d)-(highcpu|standard|highmem)-(\d{1,3})", name):
-        cpus = int(found[2])
-        memory = cpus * _GCP_RATIOS[found[1]] * 1024
-    elif found := re.fullmatch(r"Standard_([DE])(\d{1,3})[adps]*_v[3-6]", name):
+    elif found := re.fullmatch(r"Standard_([DE])(\d{1,3})[adps]*_v[3-9]", name):
         cpus = int(found[2])
         memory = cpus * _AZURE_RATIOS[found[1]] * 1024
+    elif found := re.fullmatch(r"[a-z]\d[a-z]?-custom-(\d{1,3})-([1-9]\d{2,6})", name):
+        cpus, memory = int(found[1]), int(found[2])
     else:
         return None
     return Hardware(name=name, cpus=cpus, memory=memory, cloud=cloud_of(name)) if cpus else None
-
-
-def _aws_size(cpus: int) -> str:
-    return {2: "large", 4: "xlarge"}.get(cpus, f"{cpus // 4}xlarge")

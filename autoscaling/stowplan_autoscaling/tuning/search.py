@@ -14,6 +14,7 @@ from stowplan_autoscaling.experiment.confidence.backtest import backtest_of
 from stowplan_autoscaling.experiment.plan import Plan
 from stowplan_autoscaling.inputs.errors import InputError
 from stowplan_autoscaling.loading.load import parse_simulation
+from stowplan_autoscaling.prices.rates import family_name
 
 from .changes import Change, changes_of
 from .checks import Harm
@@ -395,9 +396,9 @@ class Search:
             return False
         # Pods that no profile takes, and instances with a guessed price beside known ones, would look like a saving.
         today = self.trials.today
-        is_guess = (
-            bool(loaded.estimated_prices) and not today.estimated_prices and change.opportunity not in {SPOT, ARM64}
-        )
+        is_first_estimate = bool(loaded.estimated_prices) and not today.estimated_prices
+        new_families = set(map(family_name, loaded.estimation.places)) - set(map(family_name, today.estimation.places))
+        is_guess = (is_first_estimate or bool(new_families)) and change.opportunity not in {SPOT, ARM64}
         return loaded.unscheduled.keys() <= today.unscheduled.keys() and not is_guess
 
     # ---- validation --------------------------------------------------------------------------------------------------

@@ -107,7 +107,7 @@ def test_karpenter_buys_for_gpu_slices_only_if_an_overlay_states_them(tmp_path, 
     pods = deployment(replicas=4, resources={"limits": {GPU: "2"}})
     pool = node_pool(needs(TYPE, "In", "g5.large"), ON_DEMAND)
     played = run(tmp_path, pool, sliced, pods, *overlays, catalog="", duration="2m")
-    assert [row.price for row in running(played)] == [0.846] * nodes
+    assert [row.price for row in running(played)] == [0.903] * nodes
     assert ("are sliced" in str(played.report.warnings)) != has_overlay
 
 

@@ -330,7 +330,7 @@ def test_a_catalog_of_only_the_running_type_allows_a_bigger_one_at_the_same_rate
     loaded = load(tmp_path, pool, dumped_node(), web(), catalog=catalog)
     prices = {machine.name: machine.offers[0].price for machine in loaded.pools[0].types}
     assert prices == pytest.approx({"m5.large": 0.1, "m5.4xlarge": 0.8})
-    assert "no catalog has m5.4xlarge" in said(loaded)
+    assert "scaled to your other prices (for m5.4xlarge)" in said(loaded)
 
 
 def test_a_type_that_a_whole_catalog_lacks_is_named(tmp_path):

@@ -43,10 +43,9 @@ def test_a_dump_without_any_price_has_an_estimated_cost(tmp_path):
     report = run(tmp_path, *nodes, catalog="", duration="1m").report
     assert report.cost.hourly.final == pytest.approx(0.096 * 2.4)
     assert report.cost.estimated
-    assert [each.partition(" is known")[0] for each in report.warnings] == [
-        "estimated prices: no price",
-        "estimated prices: no spot price",
-    ]
+    on_demand, spot = report.warnings
+    assert "flat rates per vCPU and GiB (for nodes without a type), and from list prices of" in on_demand
+    assert spot.startswith("estimated prices: no spot price")
 
 
 def test_a_cost_is_no_estimate_if_no_node_had_an_estimated_price(tmp_path):
@@ -80,9 +79,9 @@ def test_estimates_do_not_compete_with_real_prices(tmp_path):
     assert [each.name for each in loaded.pools[0].types] == ["m5.large"]
 
 
-def test_generic_shapes_do_not_replace_nodes_of_the_same_shape(tmp_path):
-    names = [each.name for each in load(tmp_path, node_pool(), dumped_node(), catalog="").pools[0].types]
-    assert {"m5.large", "generic-m-4", "generic-c-2"} <= set(names)
+def test_generic_shapes_join_a_pool_of_another_cloud_unless_its_nodes_have_that_shape(tmp_path):
+    names = [each.name for each in load(tmp_path, node_pool(), dumped_node(kind="ccx13"), catalog="").pools[0].types]
+    assert {"ccx13", "generic-m-4", "generic-c-2"} <= set(names)
     assert "generic-m-2" not in names
 
 

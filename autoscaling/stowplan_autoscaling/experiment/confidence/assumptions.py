@@ -8,6 +8,7 @@ from typing import TYPE_CHECKING, Final
 from stowplan_autoscaling.experiment.amounts import share_of
 from stowplan_autoscaling.experiment.judging.outcomes import FOOTPRINT
 from stowplan_autoscaling.inputs.keys import Key
+from stowplan_autoscaling.loading.pools.estimation import estimated_from
 from stowplan_autoscaling.loading.providers.charges import other_charges
 from stowplan_autoscaling.loading.queries.placeholders import placeholders_of
 from stowplan_autoscaling.prices.generic import SPOT_DISCOUNT
@@ -60,7 +61,7 @@ def _general(plan: Plan, bands: Bands, *, is_estimate: bool) -> Iterator[Note]:
         )
     yield from _unpaid_savings(plan, bands)
     if is_estimate:
-        yield note("prices", "prices are estimates", remedy=f"use your own with {Term.PRICES}")
+        yield _prices(plan, bands)
     if spec.recording is not None and (charges := other_charges(plan.first.objects)):
         yield note("other-charges", f"the cost is that of the nodes alone, without {' or '.join(charges)}")
     if (frozen := plan.first.frozen) and frozen.is_notable:
@@ -86,6 +87,16 @@ def _general(plan: Plan, bands: Bands, *, is_estimate: bool) -> Iterator[Note]:
         yield note(
             "placeholders", f"placeholder pods count neither as waiting nor as down: {some_of(sorted(placeholders))}"
         )
+
+
+def _prices(plan: Plan, bands: Bands) -> Note:
+    """Return the one line on estimated prices. A Simulation file that a user wrote has a warning instead."""
+    basis = estimated_from([loaded.estimation for loaded in plan.loaded.values()])
+    text = f"prices are estimated from {basis}" if basis else "prices are estimates"
+    if basis and any(not found.is_decisive for found in _spot_discount(plan, bands)):
+        text += ", with an assumed discount for spot"
+    is_shown = bool(basis) and plan.first.spec.recording is not None
+    return note("prices", text, remedy=f"use your own with {Term.PRICES}", is_decisive=is_shown)
 
 
 def _spot_discount(plan: Plan, bands: Bands) -> Iterator[Note]:

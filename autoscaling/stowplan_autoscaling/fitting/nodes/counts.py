@@ -29,6 +29,7 @@ from stowplan_autoscaling.fitting.snapshot import Object, amount_of, dig, key_of
 from stowplan_autoscaling.loading.pools.members import POOL_LABELS, offering_of
 from stowplan_autoscaling.loading.queries.node_prices import hourly_curve, priced_nodes
 from stowplan_autoscaling.prices.book import Offering, PriceBook, PricedNode
+from stowplan_autoscaling.prices.generic import estimated_price, inferred
 from stowplan_autoscaling.supply.pools import HOSTNAME_LABEL, INSTANCE_TYPE_LABEL, MachineType, Pool
 from stowplan_scheduler.names import ZONE_LABEL
 
@@ -109,6 +110,8 @@ def recorded_nodes(history: History, loaded: LoadedSimulation) -> list[RecordedN
             price = loaded.prices.price(kind, *offerings[like][1:])
             if like in pools and size_distance(shape, shapes[like]) > SAME_SIZE:
                 price, machine = _from_catalog(pools[like], like, kind, shape) or (price, None)
+            if price is None and like in prices and (ratio := _list_ratio(kind, offerings[like].instance_type, loaded)):
+                price = prices[like] * ratio
             if price is None and like in prices:
                 ratios = [mine / its for mine, its in zip(shape, shapes[like], strict=True) if mine and its]
                 price = prices[like] * float(np.mean(ratios or [1.0]))
@@ -141,6 +144,15 @@ def recorded_cost(nodes: Sequence[RecordedNode], book: PriceBook) -> Floats:
         if node.price is not None:
             counts[PricedNode(node.offering, node.price)] += node.there
     return hourly_curve(book, counts)
+
+
+def _list_ratio(instance_type: str, model: str, loaded: LoadedSimulation) -> float | None:
+    """Return how many times the estimated price of `model` another type costs, if the shapes of both are built in."""
+    place = loaded.estimation.places.get(model)
+    if place is None or instance_type == model:
+        return None
+    shape, model_shape = inferred(instance_type), inferred(model)
+    return estimated_price(shape, place) / estimated_price(model_shape, place) if shape and model_shape else None
 
 
 def _mean_prices(nodes: Iterable[str], pools: Mapping[str, Pool]) -> dict[str, float]:

@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-from collections import Counter
 from collections.abc import Sequence
 from dataclasses import fields, replace
 from hashlib import sha256
@@ -14,7 +13,6 @@ from stowplan_autoscaling.cluster.kubelet.allocatable import allocatable
 from stowplan_autoscaling.inputs.errors import FieldError, InputError
 from stowplan_autoscaling.inputs.formats.json_reader import json_documents
 from stowplan_autoscaling.inputs.formats.sources import Format
-from stowplan_autoscaling.loading.known import labels_of_node
 from stowplan_autoscaling.loading.manifests import Files, Manifest
 from stowplan_autoscaling.prices import CatalogType, read_catalog
 from stowplan_autoscaling.prices.catalog_csv import read_csv_catalog
@@ -22,9 +20,8 @@ from stowplan_autoscaling.prices.catalog_json import read_json_catalog
 from stowplan_autoscaling.prices.hardware import Hardware, HardwareList
 from stowplan_autoscaling.spec.simulation import SimulationSpec
 from stowplan_autoscaling.supply.pools import MachineType, Offer
-from stowplan_scheduler.names import REGION_LABEL
 
-from .instance_types import Catalog
+from .instance_types import Catalog, region_of
 
 _FIELD: Final = "spec.instanceTypesFile"
 _KWOK_RESERVED: Final = {"cpu": "100m", "memory": "10Mi"}
@@ -40,8 +37,7 @@ def catalog_of(spec: SimulationSpec, files: Files, objects: Sequence[Manifest]) 
     name = spec.instance_types_file
     if not name:
         return Catalog()
-    regions = Counter(filter(None, (labels_of_node(each).get(REGION_LABEL) for each in objects)))
-    region = spec.provider.region or next((region for region, _ in regions.most_common(1)), "")
+    region = region_of(spec, objects)
     hardware: dict[str, Hardware] = {}
     complete: dict[str, MachineType] = {}
     warnings: list[str] = []

@@ -1,12 +1,13 @@
 """This module resolves instance types and their prices, field by field.
 
 The first source that has a field wins: the simulation (price book, then spec.instanceTypes), dumped nodes of the type,
-the catalog, the built-in generic catalog.
+the catalog, the built-in rates.
 """
 
 from __future__ import annotations
 
 import re
+from collections import Counter
 from collections.abc import Collection, Iterable, Iterator, Mapping, Sequence
 from dataclasses import dataclass, field, replace
 from functools import cached_property
@@ -22,6 +23,7 @@ from stowplan_autoscaling.loading.validation.node_labels import check_labels, ch
 from stowplan_autoscaling.prices import PriceBook, generic, reservations
 from stowplan_autoscaling.prices.book import DEFAULT_CURRENCY
 from stowplan_autoscaling.prices.hardware import GPU_RESOURCES, KWOK_PREFIX, TYPE_PREFIXES, Cloud, Hardware, cloud_of
+from stowplan_autoscaling.prices.rates import family_of_type
 from stowplan_autoscaling.prices.reservations import CPU, DEFAULT_SETTINGS, MEMORY, MIB, PODS, SIGNALS, NodeSettings
 from stowplan_autoscaling.spec.cluster import Reservations
 from stowplan_autoscaling.spec.errors import some_of
@@ -29,7 +31,10 @@ from stowplan_autoscaling.spec.node_pools import InstanceType
 from stowplan_autoscaling.spec.simulation import SimulationSpec
 from stowplan_autoscaling.supply.pools import ARCH_LABEL, INSTANCE_TYPE_LABEL, ON_DEMAND, OS_LABEL, SPOT, MachineType
 from stowplan_autoscaling.text.terms import Term, field_advice
+from stowplan_scheduler.names import REGION_LABEL, ZONE_LABEL
 from stowplan_scheduler.quantity import NANOS, parse_quantity, quantity_text
+
+from .estimation import Estimation, estimated_from
 
 Estimate = tuple[str, str, float]
 """An Estimate is the instance type, capacity type and price of an offering whose price is estimated."""
@@ -75,14 +80,18 @@ class _Node(NamedTuple):
 class InstanceTypes:
     """This class holds a simulation's instance types. It raises FieldError for invalid spec.instanceTypes.
 
-    `estimates` has the prices estimated so far, each with whether it comes from the generic rates. `left_out` has the
-    types that a pool allows but does not buy, as they have no price. `inferred` has those of the generic catalog.
+    `estimates` has the prices estimated so far. `left_out` has the types that a pool allows but does not buy, as they
+    have no price. `inferred` has those with a built-in shape, and `for_pods` is as in `Estimation`.
     """
 
     def __init__(self, spec: SimulationSpec, catalog: Catalog, book: PriceBook, objects: Sequence[Manifest]) -> None:
         self.book = book
         self.catalog = catalog
-        self.estimates: dict[Estimate, bool] = {}
+        self.estimates: set[Estimate] = set()
+        self.for_pods: set[str] = set()
+        self._places: dict[str, str] = {}
+        self._place = region_of(spec, objects) or _commonest(ZONE_LABEL, objects)
+        self._is_fitted = spec.recording is not None
         self.left_out: set[str] = set()
         self._discount = spec.provider.spot.discount
         self._has_provider_labels = spec.supply.cluster_autoscaler is None
@@ -286,68 +295,95 @@ class InstanceTypes:
     def estimate(self, name: str, zone: str, capacity_type: str, node: Manifest | None = None) -> float | None:
         """Estimate a missing price. `node` gives the shape of an unknown type. Without any shape, return None."""
         price = self.price(name, zone, ON_DEMAND)
-        is_generic = price is None
         if price is None and name in self:
-            price = generic.estimated_price(self.hardware(name))
+            price = self._from_rates(self.hardware(name), zone)
         elif price is None:
             seen = None if node is None else _observed(node)
             if seen is None:
                 return None
             capacity = seen.capacity | _nanos(_before_slicing(seen, 0))
-            price = generic.estimated_price(_hardware_of(name, capacity, seen.labels.get(ARCH_LABEL, "")))
-        if is_generic and self._is_scaled(name) and self._per_dollar is not None:
-            price = round(price * self._per_dollar, 9)
-        elif is_generic and self.book.rows and self.book.currency != DEFAULT_CURRENCY:
-            problem = f"has no on-demand price for {name or 'nodes without a type'}"
-            raise FieldError("spec.prices.file", f"{problem}, and no row to estimate one in {self.book.currency} from")
+            price = self._from_rates(_hardware_of(name, capacity, seen.labels.get(ARCH_LABEL, "")), zone)
         if capacity_type == SPOT:
             price = round(price * (1 - self._spot_discount), 9)
-        self.estimates[name, capacity_type, price] = is_generic
+        self.estimates.add((name, capacity_type, price))
         return price
+
+    def _from_rates(self, shape: Hardware, zone: str) -> float:
+        """Return the on-demand price by the built-in rates. Raises FieldError."""
+        place = self._places.setdefault(shape.name, self._place or zone)
+        if self._is_scaled(shape.name):
+            return round(generic.estimated_price(shape, self._place) * self._per_dollar, 9)
+        if self.book.rows and self.book.currency != DEFAULT_CURRENCY:
+            problem = f"has no on-demand price for {shape.name or 'nodes without a type'}"
+            raise FieldError("spec.prices.file", f"{problem}, and no row to estimate one in {self.book.currency} from")
+        return generic.estimated_price(shape, place)
 
     def _is_scaled(self, name: str) -> bool:
         """Return whether a type's estimate follows the stated prices. Otherwise, a new type could seem to save."""
         is_new = name in self.inferred and not self.is_in_use(name)
-        return is_new or self.book.currency != DEFAULT_CURRENCY
+        return (is_new or self.book.currency != DEFAULT_CURRENCY) and bool(self._ratios)
 
     @cached_property
-    def _per_dollar(self) -> float | None:
-        """Return the median ratio of the stated prices to the built-in rates, if there are any."""
+    def _per_dollar(self) -> float:
+        return median(ratio for _, ratio in self._ratios)
+
+    @cached_property
+    def _ratios(self) -> list[tuple[str, float]]:
+        """Return types with the ratio of their stated price to the built-in one. Flat rates are the last resort."""
         offerings = {(name, zone) for name, zone, _ in self.book.rows} | {(name, "") for name in self.catalog.hardware}
         ratios = []
         for name, zone in offerings:
             price = self.price(name, zone, ON_DEMAND)
             shape = self.hardware(name) if name in self else generic.inferred(name)
-            if price and shape and (dollars := generic.estimated_price(shape)):
-                ratios.append(price / dollars)
-        return median(ratios) if ratios else None
+            if price and shape and (dollars := generic.estimated_price(shape, self._place)):
+                ratios.append((name, price / dollars))
+        return [(name, ratio) for name, ratio in ratios if family_of_type(name)] or ratios
+
+    def estimation(self, sold: Collection[str]) -> Estimation:
+        """Return what the on-demand prices of the types `sold` rest on, as far as they were estimated."""
+        places = {name: place for name, place in self._places.items() if name in sold}
+        flat = {name for name in places if family_of_type(name) is None}
+        scaled = set(filter(self._is_scaled, places))
+        if scaled and not any(family_of_type(name) for name, _ in self._ratios):
+            flat |= scaled
+        return Estimation(
+            places=places,
+            flat=frozenset(flat),
+            scaled=frozenset(scaled),
+            for_pods=frozenset(self.for_pods),
+            currency=self.book.currency,
+        )
 
     @property
     def _spot_discount(self) -> float:
         return generic.SPOT_DISCOUNT if self._discount is None else self._discount
 
-    def warnings(self) -> Iterator[str]:
+    def warnings(self, estimation: Estimation) -> Iterator[str]:
         """Yield warnings that say what was assumed, and how to replace it."""
         yield from self.catalog.warnings
         if self.left_out:
             yield f"instance types without a price are not bought: {some_of(sorted(self.left_out))}"
-        names = {name or "nodes without a type" for (name, _, _), is_generic in self.estimates.items() if is_generic}
-        if names:
-            listed = some_of(sorted(names, key=lambda name: (name.startswith(generic.GENERIC), name)))
-            foreign = "" if self.book.currency == DEFAULT_CURRENCY else f", not converted to {self.book.currency}"
-            if any(map(self._is_scaled, names)) and self._per_dollar is not None:
-                foreign = f", times {self._per_dollar:,.2f} to match the other prices in {self.book.currency}"
-            yield (
-                f"estimated prices: no price is known for {listed}, so the cost is an estimate from built-in rates "
-                f"({generic.PER_CPU} USD per vCPU and {generic.PER_GIB} per GiB an hour{foreign}); name a catalog with "
-                f"{Term.CATALOG} or a price book with {Term.PRICES}"
-            )
+        if estimation.places and self._is_fitted:
+            # The answer about a cluster has a line on its estimates.
+            return
+        if basis := estimated_from([estimation]):
+            yield f"estimated prices: costs come from {basis}; give your own with {Term.PRICES}"
         if spot := sorted({name or "nodes without a type" for name, terms, _ in self.estimates if terms == SPOT}):
             yield (
                 f"estimated prices: no spot price is known for {some_of(spot)}: a discount of "
                 f"{self._spot_discount * 100:g}% on the on-demand price is assumed; give spot prices with "
                 f"{Term.PRICES}" + field_advice(", or set spec.provider.spot.discount")
             )
+
+
+def region_of(spec: SimulationSpec, objects: Sequence[Manifest]) -> str:
+    """Return the region that the simulation names, or else that of most nodes, or an empty string."""
+    return spec.provider.region or _commonest(REGION_LABEL, objects)
+
+
+def _commonest(label: str, objects: Sequence[Manifest]) -> str:
+    values = Counter(filter(None, (labels_of_node(manifest).get(label) for manifest in objects)))
+    return next((value for value, _ in values.most_common(1)), "")
 
 
 def _observed(node: Manifest) -> _Node | None:

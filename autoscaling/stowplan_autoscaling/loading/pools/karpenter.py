@@ -156,8 +156,11 @@ class KarpenterPools:
             node_class = replace(node_class, settings=replace(node_class.settings, family="Windows"))
         node_class = _with_pod_limit(node_class, members)
         of_types = [each for each in wanted if is_about_types(each.key, types)]
+        earlier = wanted if before is template else _requirements(before, f"{_TEMPLATE}.spec")
+        of_types_before = [requirement for requirement in earlier if is_about_types(requirement.key, types)]
+        running = sorted({labels_of_node(node).get(keys.INSTANCE_TYPE, "") for node in members.values()})
         try:
-            allowed = allowed_types(of_types, types, node_class, notes)
+            allowed, open_pool = allowed_types(of_types, types, node_class, notes, running, of_types_before)
             zones = allowed_zones(wanted, resolved.zones, types, objects, [zone for _, zone in resolved.reservations])
         except FieldError as error:
             raise UnusableError(error.field, error.message) from None
@@ -206,6 +209,12 @@ class KarpenterPools:
             open_labels=picked(flexible),
             annotations=template.metadata.annotations,
         )
+        if open_pool is not None:
+            pool = open_pool.with_types_for(
+                (pod for _, pod in pods_of(objects, self._spec.demand)),
+                pool,
+                lambda more: machines_of(spec, more, zones, types, members, node_class=node_class),
+            )
         given = given_nodes(pool, members, types, node_class)
         has_changed = resolved.has_changed or _hashed(template) != _hashed(before)
         drifted = _drifted_claims(self._pool_objects) | {

@@ -2,7 +2,8 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterable, Iterator, Mapping, Sequence
+from collections.abc import Collection, Iterable, Iterator, Mapping, Sequence
+from functools import partial
 from typing import Any, Final
 
 from stowplan_autoscaling.ecosystem.clouds.gcp import MACHINE_FAMILY
@@ -10,7 +11,8 @@ from stowplan_autoscaling.inputs.errors import FieldError
 from stowplan_autoscaling.loading.known import labels_of_node
 from stowplan_autoscaling.loading.manifests import Manifest
 from stowplan_autoscaling.prices import generic
-from stowplan_autoscaling.prices.hardware import TYPE_PREFIXES
+from stowplan_autoscaling.prices.hardware import TYPE_PREFIXES, cloud_of
+from stowplan_autoscaling.prices.rates import cloud_rates
 from stowplan_autoscaling.spec.errors import near, some_of
 from stowplan_autoscaling.supply.karpenter.labels import ARCH, INSTANCE_TYPE, OS, ZONE
 from stowplan_autoscaling.supply.karpenter.requirement import Requirement
@@ -19,12 +21,13 @@ from stowplan_autoscaling.supply.pools import ON_DEMAND
 from stowplan_autoscaling.text.terms import Term
 
 from .instance_types import InstanceTypes, NodeClass
+from .open_pools import OpenPool
 
 ZONE_ID: Final = "topology.k8s.aws/zone-id"
 _DEFAULT_ZONES: Final = ("zone-a", "zone-b", "zone-c")
 _OPTIONAL: Final = ("-gpu-count", "-gpu-name", "-gpu-manufacturer", "-local-nvme", "-accelerator-")
 """A type without such a label has no such device. If it lacks any other label, its value is just not known."""
-_FAMILIES: Final = ("/instance-family", MACHINE_FAMILY)
+_FAMILIES: Final = ("/instance-family", "/sku-series", MACHINE_FAMILY)
 
 Labels = Mapping[str, str]
 
@@ -52,37 +55,52 @@ def is_about_types(key: str, types: InstanceTypes) -> bool:
 
 
 def allowed_types(
-    requirements: Sequence[Requirement], types: InstanceTypes, node_class: NodeClass, warnings: list[str]
-) -> dict[str, Labels]:
-    """The types that meet requirements about types, by name, with their labels. Raises FieldError if there is none.
+    requirements: Sequence[Requirement],
+    types: InstanceTypes,
+    node_class: NodeClass,
+    warnings: list[str],
+    running: Collection[str],
+    before: Sequence[Requirement],
+) -> tuple[dict[str, Labels], OpenPool | None]:
+    """Return the types that meet requirements about types, with their labels. Raises FieldError if there is none.
 
-    Without a catalog, the generic one fills in: always where no price is known, so that all prices are of one kind,
+    Without a catalog, built-in types fill in: always where no price is known, so that all prices are of one kind,
     and otherwise only if nothing else is allowed. A catalog of only the types in use says nothing against other types.
+    `running` has the types of the pool's nodes, which were bought under the requirements `before`. The second value
+    is set if the table of rates filled in.
     """
-    known = types.names
+
+    def allowed(wanted: Sequence[Requirement], names: Iterable[str]) -> list[str]:
+        return list(_meeting(wanted, names, types, node_class))
+
+    known, open_pool = types.names, None
     if not types.catalog.hardware and not types.catalog.complete:
-        named = [*_named(requirements), *(each.instance_type for each in types.book.rows)]
         is_priced = bool(types.book.rows) or any(types.price(name, "", ON_DEMAND) is not None for name in known)
-        known += types.assume(filter(None, map(generic.inferred, named)))
+        named = types.assume(filter(None, map(generic.inferred, _named(requirements))))
+        known += named + types.assume(filter(None, (generic.inferred(row.instance_type) for row in types.book.rows)))
         found = _meeting(requirements, known, types, node_class)
         if not found or not (is_priced or types.has_own):
-            shapes = {_shape(types, name) for name in found}
-            names = types.assume(generic.generic_types(node_class.cloud))
-            known += [name for name in names if _shape(types, name) not in shapes]
+            cloud = max(map(cloud_of, running or found), default=node_class.cloud)
+            if cloud in cloud_rates():
+                open_pool = OpenPool(cloud, types, partial(allowed, requirements))
+                own = [name for name in (*running, *_named(requirements)) if name in types]
+                known = open_pool.choose(own, None if before == requirements else partial(allowed, before)) or known
+            else:
+                shapes = {_shape(types, name) for name in found}
+                names = types.assume(generic.generic_types(node_class.cloud))
+                known += [name for name in names if _shape(types, name) not in shapes]
     elif all(map(types.is_in_use, known)):
         known += types.assume(filter(None, map(generic.inferred, _named(requirements))))
     found = _meeting(requirements, known, types, node_class)
     if not found:
-        raise FieldError("", _why_none(requirements, known, types, node_class))
-    if assumed := [name for name in found if name in types.inferred]:
-        warnings.append(f"no catalog has {some_of(assumed)}, so built-in shapes are used; give one with {Term.CATALOG}")
-    elif not (types.catalog.hardware or types.catalog.complete or types.has_own):
+        raise FieldError("", _why_none(requirements, [*known, *types.inferred], types, node_class))
+    if types.inferred.isdisjoint(found) and not (types.catalog.hardware or types.catalog.complete or types.has_own):
         warnings.append(f"there is no catalog, so it can only buy {some_of(list(found))}; name one with {Term.CATALOG}")
     real = [labels for name, labels in found.items() if name not in types.inferred]
     for key in (each.key for each in requirements):
         if count := sum(key not in labels and _is_unknown(key, labels) for labels in real):
             warnings.append(f"{key} is unknown for {count:,} instance types, so that requirement does not exclude them")
-    return found
+    return found, open_pool
 
 
 def _shape(types: InstanceTypes, name: str) -> tuple[float, int, str, int]:
@@ -93,7 +111,7 @@ def _shape(types: InstanceTypes, name: str) -> tuple[float, int, str, int]:
 def _named(requirements: Iterable[Requirement]) -> Iterator[str]:
     for each in requirements:
         for value in () if each.complement else sorted(each.values):
-            if each.key == INSTANCE_TYPE:
+            if each.key == INSTANCE_TYPE or each.key.endswith("/sku-name"):
                 yield value
             elif each.key.endswith(_FAMILIES):
                 yield from generic.names_in_family(value)

@@ -32,6 +32,7 @@ from stowplan_autoscaling.supply.pools import KARPENTER_POOL_LABEL, ON_DEMAND, O
 from stowplan_autoscaling.text.terms import Term
 
 from .catalogs import catalog_of
+from .estimation import Estimation
 from .from_spec import check_stock_outs, node_offers, pool_of, pools_of
 from .group_edits import assume_new_types
 from .instance_types import Estimate, InstanceTypes
@@ -55,6 +56,7 @@ class NodeSupply:
     node_offers: Mapping[str, Offer]
     prices: PriceBook
     estimates: frozenset[Estimate]
+    estimation: Estimation
     warnings: tuple[str, ...]
     gaps: tuple[Gap, ...]
 
@@ -100,11 +102,14 @@ def node_supply(
         offers |= {name: Offer("", ON_DEMAND, price) for name, price in fargate.items()}
         warnings.append(FARGATE_WARNING)
     notices.gap(*address_gaps(pools, maker.objects, types), *cost_gaps(maker.objects, offers))
+    sold = {machine.name for pool in pools for machine in pool.all_types}
+    sold |= {offering_of(labels_of_node(node)).instance_type for node in maker.objects if node.kind == "Node"}
+    estimation = types.estimation(sold)
     warnings += [
         *unused_prices(prices, (base, spec), {*types.names, *types.inferred}, maker.objects),
         *strangers(pools, maker.objects),
         *doubtful_prices(prices, pools, offers, maker.objects),
-        *types.warnings(),
+        *types.warnings(estimation),
     ]
     estimates = {*types.estimates, *(("", ON_DEMAND, price) for price in fargate.values())}
     if not prices.rows:
@@ -116,6 +121,7 @@ def node_supply(
         node_offers=offers,
         prices=with_commitments(prices, pools),
         estimates=frozenset(estimates),
+        estimation=estimation,
         warnings=tuple(dict.fromkeys(warnings)),
         gaps=tuple(notices.gaps),
     )

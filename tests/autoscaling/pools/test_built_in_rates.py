@@ -1,0 +1,132 @@
+"""Without a catalog, prices and shapes come from the table of rates, and a pool keeps to its own families."""
+
+import pytest
+
+from autoscaling.cosim.scenes import deployment
+from autoscaling.pools.objects import (
+    AWS,
+    ON_DEMAND,
+    TYPE,
+    ZONE,
+    dumped_node,
+    load,
+    needs,
+    node_pool,
+    run,
+    running,
+    said,
+)
+from stowplan_autoscaling.prices.generic import estimated_price, inferred
+from stowplan_autoscaling.prices.rates import cloud_rates, family_name, family_of_type
+from support import check_rates
+
+FRANKFURT = {ZONE: "eu-central-1a"}
+ARCH = "kubernetes.io/arch"
+
+
+def families(loaded):
+    return {family_name(machine.name) for machine in loaded.pools[0].types}
+
+
+@pytest.mark.parametrize(
+    ("name", "place", "listed"),
+    [
+        ("t3a.xlarge", "us-east-1", 0.1504),
+        ("t3.small", "", 0.0208),
+        ("m7i.xlarge", "eu-central-1b", 0.2415),
+        ("m5.xlarge", "ap-south-1", 0.202),
+        ("m6a.xlarge", "ap-south-1", 0.1111),
+        ("g5.12xlarge", "us-west-2", 5.672),
+        ("n4-standard-4", "us-central1-b", 0.1814),
+        ("n2-custom-4-8192", "us-central1", 0.1603),
+        ("e2-medium", "us-central1", 0.0335),
+        ("Standard_D4s_v5", "westeurope-1", 0.23),
+        ("Standard_NC4as_T4_v3", "eastus2", 0.526),
+    ],
+)
+def test_an_estimate_is_near_the_list_price(name, place, listed):
+    assert estimated_price(inferred(name), place) == pytest.approx(listed, rel=0.03)
+
+
+def test_every_type_of_the_table_is_priced_by_its_own_row():
+    for rates in cloud_rates().values():
+        groups = {family.group for family in rates.families}
+        assert all(region in rates.factors and groups >= set(found) for region, found in rates.exceptions.items())
+        for family in rates.families:
+            assert all(family_of_type(name) is family for name in family.shapes)
+            assert all(estimated_price(shape) > 0 for shape in family.shapes.values())
+
+
+@pytest.mark.parametrize(
+    ("kind", "zone", "price", "words"),
+    [
+        ("m5.large", "eu-central-1a", 0.11424, "list prices of July 2026 in eu-central-1;"),
+        ("m5.large", "xx-north-9a", 0.096, "in us-east-1, as xx-north-9a is not known"),
+        ("z9.large", "eu-central-1a", 0.11424, "flat rates per vCPU and GiB in eu-central-1 (for z9.large)"),
+        ("ccx13", "eu-central-1a", 0.096, "flat rates per vCPU and GiB (for ccx13)"),
+    ],
+)
+def test_an_estimate_names_what_it_rests_on(tmp_path, kind, zone, price, words):
+    loaded = load(tmp_path, dumped_node(kind=kind, pool="", **{ZONE: zone}), catalog="")
+    assert loaded.node_offers["n1"].price == price
+    assert words in said(loaded)
+
+
+def test_an_open_pool_gets_the_siblings_of_its_own_families_alone(tmp_path):
+    nodes = dumped_node(kind="m7i.large"), dumped_node("system", kind="t3a.large", pool="")
+    assert families(load(tmp_path, node_pool(), *nodes, deployment(), catalog="")) == {"c7i", "m7i", "r7i"}
+
+
+@pytest.mark.parametrize(
+    ("requirements", "wanted"),
+    [
+        ([], {"c6a", "m6a", "r6a", "c6g", "m6g", "r6g"}),
+        ([needs(AWS + "generation", "Gt", "6"), needs(AWS + "category", "In", "m")], {"m7i", "m7g"}),
+        ([needs(AWS + "cpu-manufacturer", "In", "intel")], {"c6i", "m6i", "r6i"}),
+        ([needs(AWS + "gpu-name", "In", "l4")], {"g6"}),
+        ([needs(AWS + "family", "In", "t3", "m5zn")], {"t3", "m5zn"}),
+    ],
+)
+def test_a_pool_without_nodes_gets_the_families_that_it_names_or_widely_sold_ones(tmp_path, requirements, wanted):
+    assert families(load(tmp_path, node_pool(*requirements), catalog="")) == wanted
+
+
+@pytest.mark.parametrize(
+    ("selector", "requests", "wanted"),
+    [
+        ({}, {"cpu": "3", "memory": "12Gi"}, "m7i.xlarge"),
+        ({ARCH: "arm64"}, {"cpu": "1"}, "c6g.large"),
+        ({}, {"nvidia.com/gpu": "1"}, "g4dn.xlarge"),
+        ({AWS + "gpu-name": "a10g"}, {"nvidia.com/gpu": "1"}, "g5.xlarge"),
+    ],
+)
+def test_an_open_pool_buys_another_family_only_for_a_pod_that_needs_it(tmp_path, selector, requests, wanted):
+    web = deployment(replicas=1, resources={"requests": requests, "limits": requests})
+    web["spec"]["template"]["spec"]["nodeSelector"] = selector
+    node = dumped_node(kind="m7i.large", **FRANKFURT)
+    played = run(tmp_path, node_pool(ON_DEMAND), node, web, catalog="", duration="3m")
+    assert played.report.workloads[0].ready.final == 1
+    assert estimated_price(inferred(wanted), "eu-central-1") in [row.price for row in running(played)]
+
+
+def test_a_pod_of_another_pool_adds_no_family(tmp_path):
+    web = deployment()
+    web["spec"]["template"]["spec"]["nodeSelector"] = {ARCH: "arm64", "karpenter.sh/nodepool": "other"}
+    assert families(load(tmp_path, node_pool(), dumped_node(), web, catalog="")) == {"c5", "m5", "r5"}
+
+
+@pytest.mark.parametrize("currency", ["USD", "EUR"])
+def test_a_new_type_is_scaled_to_the_stated_prices(tmp_path, currency):
+    (tmp_path / "prices.csv").write_text(f"type,price,currency\nm5.large,0.5,{currency}\n")
+    pool = node_pool(ON_DEMAND, needs(TYPE, "In", "m5d.large"))
+    loaded = load(tmp_path, pool, dumped_node(**FRANKFURT), catalog="", prices={"file": "prices.csv"})
+    assert loaded.pools[0].cheapest()[1].price == pytest.approx(0.5 * 0.113 / 0.096)
+
+
+def test_the_check_of_the_table_prints_only_the_rates_that_are_off(tmp_path, capsys):
+    catalog = tmp_path / "catalog.csv"
+    catalog.write_text("name,vcpus,memory_mib,price\nm5.large,2,8192,0.115\nc5.large,2,4096,0.2\n")
+    assert check_rates.main([str(catalog), "--region", "eu-central-1"]) == 1
+    printed = capsys.readouterr().out
+    assert "c5.*: -49% in eu-central-1" in printed
+    assert "m5.*" not in printed
