@@ -9,9 +9,9 @@ from typing import TYPE_CHECKING, Any
 
 import msgspec
 
+from stowplan_autoscaling.experiment.capacity.scaling import Scaling
 from stowplan_autoscaling.experiment.peak.choosing import cpu_peaks
 from stowplan_autoscaling.experiment.peak.lending import Lending
-from stowplan_autoscaling.experiment.peak.scaling import Scaling
 from stowplan_autoscaling.experiment.storage.directory import claimed
 from stowplan_autoscaling.kernel import SECOND
 from stowplan_autoscaling.loading.manifests import Files

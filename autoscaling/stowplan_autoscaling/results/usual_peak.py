@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from datetime import UTC, datetime
-from typing import Final
+from typing import Final, Literal
 
 from .report import ReportPart
 
@@ -15,6 +15,30 @@ class ReplayedPeak(ReportPart, frozen=True, kw_only=True):
 
     at: int
     workload: str = ""
+
+
+NoPeakReason = Literal["left-out", "no-prometheus", "query-failed"]
+
+
+class PeakCoverage(ReportPart, frozen=True, kw_only=True):
+    """What the check at the usual peak had to go on for one candidate."""
+
+    not_run: NoPeakReason | None = None
+    """Why the days before the window were not read."""
+    hours: int = 0
+    """How many hours of the last two weeks have data."""
+    replayed: tuple[ReplayedPeak, ...] = ()
+    """If the check ran and this is empty, no usual peak has a load that a run can be given and the window lacks."""
+    has_harm: bool = False
+    most_replicas: dict[str, int] = {}
+    """The highest recorded replicas of each workload whose lower maximum they never passed, in a week or more."""
+
+
+def history_length(hours: int) -> str:
+    """Return a length such as "26 hours" or "10 days"."""
+    if hours >= 48:
+        return f"{hours // 24} days"
+    return "1 hour" if hours == 1 else f"{hours} hours"
 
 
 class UsualPeak(ReportPart, frozen=True, kw_only=True):

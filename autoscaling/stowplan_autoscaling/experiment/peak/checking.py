@@ -7,6 +7,7 @@ from typing import TYPE_CHECKING, Final
 
 from msgspec.structs import replace
 
+from stowplan_autoscaling.experiment.capacity.scaling import Scaling
 from stowplan_autoscaling.experiment.confidence.coverage import changes_of
 from stowplan_autoscaling.experiment.peak_findings import PeakFindings
 from stowplan_autoscaling.experiment.small_run.rules import edited_workloads
@@ -25,7 +26,6 @@ from .choosing import Sharing, common_peak, own_peak, steepest_rise
 from .lending import Lending, PeakTimes
 from .levels import HOUR, STEP, Levels, read_levels
 from .running import PeakRun, PeakRunner
-from .scaling import Scaling
 from .unreplayed import UnreplayedPeaks, single_peak_notes
 
 if TYPE_CHECKING:

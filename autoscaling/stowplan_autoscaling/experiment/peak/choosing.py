@@ -22,8 +22,7 @@ from .levels import Levels, Peaks, unpacked
 if TYPE_CHECKING:
     from stowplan_autoscaling.demand.series import Floats
     from stowplan_autoscaling.diff.effects import Changes
-
-    from .scaling import Scaling
+    from stowplan_autoscaling.experiment.capacity.scaling import Scaling
 
 _REACHED: Final = 0.97
 """CPU has got to its peak at this share of it. A run then includes the rise to a plateau, whose top is chance."""

@@ -11,6 +11,7 @@ import msgspec
 import numpy as np
 
 from stowplan_autoscaling.demand.worst_pod import busiest_load
+from stowplan_autoscaling.experiment.capacity.scaling import Scaling
 from stowplan_autoscaling.experiment.small_run.cutting import node_start
 from stowplan_autoscaling.inputs.keys import REPLICATED
 from stowplan_autoscaling.kernel import MINUTE, SECOND
@@ -24,7 +25,6 @@ from stowplan_autoscaling.spec.timeline import Change, RunPod, Scale
 from stowplan_scheduler.timestamps import format_time
 
 from .levels import DAY, HOUR, STEP, Levels, unpacked
-from .scaling import Scaling
 
 if TYPE_CHECKING:
     from stowplan_autoscaling.demand.series import Floats

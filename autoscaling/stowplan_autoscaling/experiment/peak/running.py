@@ -12,6 +12,7 @@ from typing import TYPE_CHECKING, Final
 import numpy as np
 
 from stowplan_autoscaling.experiment.aggregation.assembling import report_of
+from stowplan_autoscaling.experiment.capacity.scaling import Scaling
 from stowplan_autoscaling.experiment.executors.cell import Cell, folder_of
 from stowplan_autoscaling.experiment.executors.runner import InProcess, Progress, Runner
 from stowplan_autoscaling.experiment.fixes.trials import with_tried_fixes
@@ -27,7 +28,6 @@ from stowplan_autoscaling.loading.owners import at
 from stowplan_autoscaling.supply.pools import HOSTNAME_LABEL
 
 from .lending import LENGTH, Lending
-from .scaling import Scaling
 
 if TYPE_CHECKING:
     from stowplan_autoscaling.diff.effects import Changes

@@ -20,9 +20,8 @@ from .choosing import lower_maximum, lower_memory_limits
 from .levels import CLEARLY_MORE, DAY, HOUR, STEP, Levels, Peaks, unpacked
 
 if TYPE_CHECKING:
+    from stowplan_autoscaling.experiment.capacity.scaling import Scaling
     from stowplan_autoscaling.spec.recording import Gap
-
-    from .scaling import Scaling
 
 _LEAST_CORES: Final = 0.1
 """A single peak is named only if it is also this much above the usual one."""

@@ -15,6 +15,7 @@ from stowplan_autoscaling.keda.hpa import hpa_of
 from stowplan_autoscaling.loading.dumps.rebuilding import replicas_of
 from stowplan_autoscaling.loading.owners import target_of
 from stowplan_autoscaling.loading.workloads.autoscalers import autoscaler_of, scaled_object_of
+from stowplan_autoscaling.loading.workloads.schedules import schedules_of
 from stowplan_scheduler.quantity import NANOS, parse_quantity
 
 if TYPE_CHECKING:
@@ -42,6 +43,16 @@ class Scaling:
     def is_autoscaled(self, workload: str) -> bool:
         """Return whether an autoscaler sets a workload's replicas in a run."""
         return workload in self._metrics and workload in self.bounds
+
+    def has_schedule(self, workload: str) -> bool:
+        """Return whether a cron trigger scales a workload."""
+        scalers = (scaler for scaler in self.loaded.of("ScaledObject") if target_of(scaler) == workload)
+        return any(any(schedules_of(scaler.value)) for scaler in scalers)
+
+    def workloads_in(self, pool: str) -> list[str]:
+        """Return the workloads whose pods a pool could take."""
+        placement = self.placement
+        return [name for name in placement.workloads if any(own.name == pool for own in placement.pools(name))]
 
     def lends_load(self, workload: str) -> bool:
         """Return whether a workload's recorded usage is a load that a run can be given on its own."""

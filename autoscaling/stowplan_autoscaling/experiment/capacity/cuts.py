@@ -1,0 +1,140 @@
+"""Tell what a change takes away from workloads. Whether such a change is safe depends on their busiest days."""
+
+from __future__ import annotations
+
+from functools import cached_property
+from math import inf
+from typing import TYPE_CHECKING, Final
+
+import numpy as np
+
+from stowplan_autoscaling.experiment.measures.pool_use import runs_on_every_node
+from stowplan_autoscaling.inputs.keys import BATCH, REPLICATED, Key
+from stowplan_autoscaling.loading.changed_fields import is_lower
+from stowplan_autoscaling.loading.dumps.rebuilding import replicas_of
+
+from .bounds import Room, parallel_pods, pool_bounds, quota_bounds
+from .scaling import Scaling
+
+if TYPE_CHECKING:
+    from stowplan_autoscaling.diff.effects import Changes
+    from stowplan_autoscaling.diff.records import ChangeRecord
+    from stowplan_autoscaling.loading.load import LoadedSimulation
+
+_TARGETS: Final = (
+    "spec.metrics",
+    "spec.triggers",
+    "spec.targetCPUUtilizationPercentage",
+    "spec.advanced.scalingModifiers",
+)
+_COUNTS: Final = (".desiredReplicas", ".parallelism", ".minReplicaCount", ".maxReplicaCount")
+
+
+def cuts_of(before: LoadedSimulation, after: LoadedSimulation, changes: Changes) -> Cuts:
+    """Return what a change cuts. The result is false if that is nothing."""
+    return Cuts(Scaling(before), Scaling(after), changes)
+
+
+class Cuts:
+    """What one candidate lowers or removes, and its growth that may take the room of others."""
+
+    def __init__(self, today: Scaling, after: Scaling, changes: Changes) -> None:
+        self.today, self.after, self.changes = today, after, changes
+
+    def __bool__(self) -> bool:
+        return bool(self.workloads or self.quotas or self.pools or self.crowding)
+
+    @cached_property
+    def workloads(self) -> set[str]:
+        """The workloads with a lower request, limit or number of replicas, a higher target, or no more autoscaler."""
+        changes = self.changes
+        found = set[str]().union(*changes.tightened.values(), *changes.reduced.values())
+        found.update(name for record in changes.records if _scales_less(record) for name in record.workloads)
+        kept = self.today.placement.workloads.keys() & self.after.placement.workloads.keys()
+        for name in kept.intersection(changes.workloads):
+            has_fewer = np.less(_replica_range(self.after, name), _replica_range(self.today, name)).any()
+            is_unscaled = self.today.is_autoscaled(name) and not self.after.is_autoscaled(name)
+            if has_fewer or is_unscaled:
+                found.add(name)
+        # No load makes a difference to a workload that is meant to stop.
+        return (found & kept) - set(changes.stopped)
+
+    @cached_property
+    def quotas(self) -> dict[tuple[str, str], float]:
+        """The lower or first quotas of namespaces that have workloads, by namespace and resource."""
+        old, new = quota_bounds(self.today.loaded), quota_bounds(self.after.loaded)
+        used = {workload.namespace for workload in self.today.placement.workloads.values()}
+        used.update(namespace for namespace, _ in old)
+        return {key: bound for key, bound in new.items() if bound < old.get(key, inf) and key[0] in used}
+
+    @cached_property
+    def pools(self) -> set[str]:
+        """The pools that are removed, or get a lower or first bound."""
+        after, found = {pool.name: pool for pool in self.after.loaded.pools}, set()
+        for old in self.today.loaded.pools:
+            new, bounds = after.get(old.name), pool_bounds(self.today.loaded, old)
+            if new is None or new.spec.min < old.spec.min:
+                found.add(old.name)
+            elif any(bound < bounds.get(name, inf) for name, bound in pool_bounds(self.after.loaded, new).items()):
+                found.add(old.name)
+        return found
+
+    @cached_property
+    def crowding(self) -> set[str]:
+        """The workloads that grow, and would not fit a quota or the nodes with their neighbours at their maxima."""
+        today, after = self.today.placement, self.after.placement
+        old_room, room = Room(today), Room(after)
+        most = {name: _replica_range(self.after, name)[1] for name in after.workloads}
+        growing = {
+            name
+            for name in most.keys() & self.changes.workloads
+            if name not in today.workloads
+            or (most[name] * room.size(name) > _replica_range(self.today, name)[1] * old_room.size(name)).any()
+        }
+        if not growing:
+            return set()
+        found: set[str] = set()
+        for (namespace, resource), bound in quota_bounds(after.loaded).items():
+            sharers = [name for name in most if Key.parse(name).namespace == namespace]
+            if sum(most[name] * room.charged(name, resource) for name in sharers) > bound and self._vary(sharers):
+                found |= growing.intersection(sharers)
+        places = {name: room.places(name) for name in most if not runs_on_every_node(name)}
+        shares = {name: most[name] * room.share(room.size(name), own) for name, own in places.items()}
+        for name in growing:
+            own = room.places(name)
+            sharers = [other for other in places if places[other] & own]
+            if sum(shares[other] for other in sharers) > 1 and self._vary(sharers):
+                found.add(name)
+        return found
+
+    @property
+    def affected(self) -> set[str]:
+        """The workloads that are cut themselves, that crowd others, or that share a lowered quota or pool."""
+        placement, namespaces = self.today.placement, {namespace for namespace, _ in self.quotas}
+        found = self.workloads | self.crowding
+        found.update(name for name in placement.workloads if Key.parse(name).namespace in namespaces)
+        return found.union(*map(self.today.workloads_in, self.pools))
+
+    def _vary(self, workloads: list[str]) -> bool:
+        """Return whether some workloads may have more pods on another day."""
+        return any(name in self.after.bounds or Key.parse(name).kind in BATCH for name in workloads)
+
+
+def _replica_range(side: Scaling, name: str) -> tuple[int, int]:
+    """Return the fewest and the most pods that a workload's settings allow."""
+    workload = side.placement.workloads[name]
+    if bounds := side.bounds.get(name):
+        return bounds.least, bounds.most or bounds.least
+    if workload.kind in REPLICATED:
+        return replicas_of(workload), replicas_of(workload)
+    return 0, len(side.placement.nodes_for(name)) if runs_on_every_node(name) else parallel_pods(workload)
+
+
+def _scales_less(record: ChangeRecord) -> bool:
+    """Return whether a field lowers a number of pods, or raises, replaces or removes an autoscaler's target."""
+    leaf = record.leaf
+    if record.action != "changed" or not record.use.is_simulated or leaf.old is None:
+        return False
+    if leaf.path.endswith(_COUNTS):
+        return is_lower(leaf.new, leaf.old)
+    return leaf.path.startswith(_TARGETS) and is_lower(leaf.old, leaf.new)
