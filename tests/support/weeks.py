@@ -35,7 +35,9 @@ def at(level, times):
 class TwoWeeks:
     """Deployments whose pods request 500m, on fixed nodes of four cores."""
 
-    def __init__(self, nodes=3):
+    def __init__(self, nodes=3, *, days=14, hole=(0, 0)):
+        """Prometheus keeps `days`, and has no sample between the two Unix times of `hole`."""
+        self._days, self._hole = days, hole
         self.cluster, self.nodes, self._series = RecordedCluster(0), nodes, []
         for number in range(nodes):
             self.cluster.node(f"node-{number}", cpu=4, created=-30 * DAY)
@@ -61,19 +63,35 @@ class TwoWeeks:
         self.record(Signal.DEPLOYMENT_REPLICAS, replicas or pods, since, namespace=NAMESPACE, deployment=name)
         return self
 
+    def release(self, name, *times):
+        """Give a Deployment's CPU to another ReplicaSet before each of some Unix times."""
+        (own,) = (row for row in self._series if row[0] is Signal.CPU and row[3]["owner_name"] == f"{name}-abc")
+        self._series.remove(own)
+        _, cpu, since, labels = own
+        for number, end in enumerate(times):
+            old = labels | {"owner_name": f"{name}-v{number}"}
+            self.record(Signal.CPU, lambda now, end=end: np.where(now < end, at(cpu, now), np.nan), since, **old)
+            owner = {"namespace": NAMESPACE, "owner_kind": "Deployment", "owner_name": name}
+            self.record(Signal.REPLICASET_OWNERS, 1, replicaset=old["owner_name"], **owner)
+            since = end
+        self.record(Signal.CPU, cpu, since, **labels)
+        return self
+
     def _history(self, length):
         history = History(start=END - length, end=END, step=300, coarse_step=900, rate_window=300)
-        signals = {}
+        signals, (first, last) = {}, self._hole
+        is_kept = (history.times >= END - self._days * DAY) & ((history.times <= first) | (history.times > last))
         for signal, level, since, labels in self._series:
             values = at(level, history.times)
-            if (there := (history.times >= since) & ~np.isnan(values)).any():
+            if (there := is_kept & (history.times >= since) & ~np.isnan(values)).any():
                 signals.setdefault(signal, []).append(Series(labels, history.times[there], values[there]))
         return replace(history, signals=signals)
 
-    def write(self, path, *, with_levels=True):
+    def write(self, path, *, with_levels=True, failure=""):
         contents = Contents(
             taken=END, objects=self.cluster.objects, listing=SnapshotResult(), histories=[self._history(DAY)],
-            usage=None, levels=self._history(14 * DAY) if with_levels else None, is_generated=True,
+            usage=None, levels=self._history(14 * DAY) if with_levels and not failure else None, is_generated=True,
+            levels_absence=failure, levels_failed=bool(failure),
         )  # fmt: skip
         with path.open("wb") as file:
             write_recording(contents, file)

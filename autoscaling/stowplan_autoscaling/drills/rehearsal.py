@@ -13,7 +13,7 @@ from stowplan_autoscaling.edits.origins import Origins, rollouts_of
 from stowplan_autoscaling.experiment.confidence.assumptions import assumed_load_notes
 from stowplan_autoscaling.experiment.confidence.coverage import report_of
 from stowplan_autoscaling.experiment.judging.fault_rules import SEVERITY
-from stowplan_autoscaling.experiment.peak.checking import absence_note
+from stowplan_autoscaling.experiment.peak.checking import history_notes
 from stowplan_autoscaling.experiment.peak.levels import read_levels
 from stowplan_autoscaling.experiment.peak.unreplayed import single_peak_notes
 from stowplan_autoscaling.inputs.errors import InputError, shown
@@ -98,10 +98,8 @@ class Rehearsal:
         levels = read_levels(self.first)
         if levels is None:
             return
-        self._notes += single_peak_notes(levels, levels.workloads)
-        if levels.absence:
-            self._notes.append(absence_note(levels))
-        elif (lending := lending_for_drills(levels, self.first)) is not None:
+        self._notes += [*history_notes(levels), *single_peak_notes(levels, levels.workloads)]
+        if not levels.absence and (lending := lending_for_drills(levels, self.first)) is not None:
             self._loaded = {name: lending.lent(loaded) for name, loaded in self._loaded.items()}
             self.first, self._is_usual_peak = self._loaded[self._baseline], True
             self._document = document_at_peak(self._document, self.first, lending, self._runs.results)

@@ -23,7 +23,7 @@ from stowplan_autoscaling.results.report import ReportPart
 from stowplan_autoscaling.results.review import Review
 from stowplan_autoscaling.results.survey import PoolSize, SurveyedNode
 from stowplan_autoscaling.results.transition import Transition
-from stowplan_autoscaling.results.usual_peak import UsualPeak
+from stowplan_autoscaling.results.usual_peak import PeakCoverage, UsualPeak
 from stowplan_autoscaling.spec.selection import is_selected
 
 SCHEMA: Final = "stowplan.io/comparison/v1"
@@ -290,6 +290,8 @@ class CandidateReport(ReportPart, frozen=True, kw_only=True):
     """Set if its cost or its evictions are read against the same restarts without the change."""
     cost_choice: CostChoice = CostChoice()
     """How its cost was decided. `priced_by`, `gated_rise` and the `cost_against` of its control follow from this."""
+    peak: PeakCoverage | None = None
+    """It is None if the answer came before the check at the usual peak."""
 
     def predicted(self, metric: str) -> Band | None:
         """Return the values of a metric, or None if the candidate has none of its own."""

@@ -2,8 +2,9 @@
 
 from __future__ import annotations
 
+from collections.abc import Iterable, Mapping
 from dataclasses import dataclass, field
-from typing import TYPE_CHECKING
+from typing import TYPE_CHECKING, NamedTuple, TypeVar
 
 from msgspec.structs import replace
 
@@ -12,10 +13,21 @@ from stowplan_autoscaling.results.findings import identity
 if TYPE_CHECKING:
     from stowplan_autoscaling.results.notes import Note
     from stowplan_autoscaling.results.review import Review, StaticFinding
-    from stowplan_autoscaling.results.usual_peak import UsualPeak
+    from stowplan_autoscaling.results.usual_peak import PeakCoverage, ReplayedPeak, UsualPeak
     from stowplan_autoscaling.spec.recording import Gap
 
     from .comparison import CandidateReport, ComparisonReport, Finding, Ruling
+
+_Item = TypeVar("_Item")
+
+
+class PeakHarm(NamedTuple):
+    """What would happen to a workload, as a clause, under the load of the Unix time `at`."""
+
+    candidate: str
+    workload: str
+    clause: str
+    at: int
 
 
 @dataclass(slots=True)
@@ -28,6 +40,36 @@ class PeakFindings:
     causes: dict[str, list[Finding]] = field(default_factory=dict)
     gaps: dict[str, list[Gap]] = field(default_factory=dict)
     notes: list[Note] = field(default_factory=list)
+    harms: list[PeakHarm] = field(default_factory=list)
+    milder_gaps: dict[str, list[Gap]] = field(default_factory=dict)
+    """The gaps of the window whose place one of `gaps` takes."""
+    replayed: dict[str, list[ReplayedPeak]] = field(default_factory=dict)
+    effective: set[str] = field(default_factory=set)
+    coverage: dict[str, PeakCoverage] = field(default_factory=dict)
+    is_of_cluster: bool = False
+    """Whether the two weeks of the whole cluster were needed and read."""
+
+    def add(self, other: PeakFindings) -> None:
+        """Add the findings of another run, without those that are known."""
+        _extend(self.rulings, other.rulings)
+        _extend(self.checks, other.checks)
+        _extend(self.notes, other.notes)
+        _extend(self.harms, other.harms)
+        _extend_each(self.causes, other.causes)
+        _extend_each(self.milder_gaps, other.milder_gaps)
+        _extend_each(self.replayed, other.replayed)
+        for name, gaps in other.gaps.items():
+            known = {(gap.code, gap.workloads) for gap in self.gaps.setdefault(name, [])}
+            self.gaps[name] += [gap for gap in gaps if (gap.code, gap.workloads) not in known]
+        self.effective |= other.effective
+        self.coverage |= other.coverage
+        self.is_of_cluster |= other.is_of_cluster
+
+    def without_harm(self, candidates: Iterable[str]) -> list[str]:
+        """Return those of some candidates for which no harm is proven."""
+        harmful = {ruling.candidate for ruling in self.rulings if ruling.kind == "harm"}
+        harmful.update(check.candidate for check in self.checks)
+        return [name for name in candidates if name not in harmful]
 
     @property
     def has_harm(self) -> bool:
@@ -56,4 +98,15 @@ class PeakFindings:
         """Put each cause at a peak in the place of the same one in the window, whose fix would be too small."""
         causes = {identity(cause): replace(cause, seeds=seeds) for cause in self.causes.get(candidate.name, ())}
         others = [found for found in candidate.findings if not found.code or identity(found) not in causes]
-        return replace(candidate, findings=(*causes.values(), *others))
+        return replace(candidate, findings=(*causes.values(), *others), peak=self.coverage.get(candidate.name))
+
+
+def _extend(items: list[_Item], more: Iterable[_Item]) -> None:
+    for item in more:
+        if item not in items:
+            items.append(item)
+
+
+def _extend_each(items: dict[str, list[_Item]], more: Mapping[str, list[_Item]]) -> None:
+    for name, own in more.items():
+        _extend(items.setdefault(name, []), own)

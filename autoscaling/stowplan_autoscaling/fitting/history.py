@@ -117,6 +117,8 @@ class Signal(Enum):
     """SPOT_INTERRUPTIONS is Karpenter's counter of interruption notices, by nodepool and instance."""
     NODE_OLDEST_POD = auto()
     """NODE_OLDEST_POD is the Unix time at which the oldest pod on a node was created, by node."""
+    ONE_OFF_REQUESTS = auto()
+    """This totals the requests of running one-off pods, by namespace and resource. The resource `pods` counts them."""
 
     # The remaining signals are not read from Prometheus. A program that builds a History can describe Jobs with them.
     JOB_CREATED = auto()

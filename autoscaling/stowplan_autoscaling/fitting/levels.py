@@ -2,7 +2,8 @@
 
 from __future__ import annotations
 
-from collections.abc import Callable, Sequence
+from collections import defaultdict
+from collections.abc import Callable, Iterator, Sequence
 from dataclasses import replace
 from typing import TYPE_CHECKING, Final, NamedTuple
 
@@ -14,12 +15,12 @@ from stowplan_autoscaling.experiment.peak.levels import (
     HOUR,
     STEP,
     WEEK,
-    AbsenceCause,
     Levels,
     WorkloadLevels,
     packed,
 )
 from stowplan_autoscaling.inputs.keys import Key
+from stowplan_autoscaling.results.usual_peak import NoPeakReason
 
 from .history import Floats, History, Series, Signal, bridged, on_grid
 from .nodes.counts import recorded_cost, recorded_nodes
@@ -33,7 +34,8 @@ if TYPE_CHECKING:
     from stowplan_autoscaling.loading.load import LoadedSimulation
 
 _START_OF_RELEASE: Final = 3 * STEP
-"""For this long, the CPU of a new ReplicaSet may be that of starting pods."""
+"""For this long, the CPU of a release may be that of starting pods."""
+_LONGEST_ROLLOUT: Final = HOUR
 
 
 class Weeks(NamedTuple):
@@ -41,7 +43,7 @@ class Weeks(NamedTuple):
 
     series: History | None
     absence: str = ""
-    cause: AbsenceCause = "left-out"
+    cause: NoPeakReason = "left-out"
 
 
 def levels_file(
@@ -55,6 +57,11 @@ def levels_file(
     if weeks.series is not None:
         series = replace(with_owners(objects, weeks.series), namespaces=window.namespaces)
         levels.workloads = _workload_levels(objects, series, levels.times + STEP)
+        for requests in series.of(Signal.ONE_OFF_REQUESTS):
+            # kube-state-metrics writes nvidia.com/gpu as nvidia_com_gpu.
+            resource = requests.label("resource").replace("_com_", ".com/")
+            of_namespace = levels.job_requests.setdefault(requests.label("namespace"), {})
+            of_namespace[resource] = packed(on_grid([requests], levels.times + STEP))
         levels.week_hourly = _week_hourly(series, window.start, snapshot)
     return msgspec.msgpack.encode(levels)
 
@@ -66,6 +73,7 @@ def _workload_levels(objects: Sequence[Object], weeks: History, ends: Floats) ->
     cpu, memory = owners.grouped(weeks.of(Signal.CPU)), owners.grouped(weeks.of(Signal.LARGEST_MEMORY))
     replicas = recorded_replicas(replace(weeks, step=weeks.coarse_step), owners)
     present = {key_of(value) for value in objects}
+    revised = _revision_times(weeks)
     workloads = {}
     for key in sorted({*cpu, *memory, *replicas}):
         if key.kind in {"Job", "ReplicaSet"} and key not in present:
@@ -79,19 +87,34 @@ def _workload_levels(objects: Sequence[Object], weeks: History, ends: Floats) ->
         for container, found in by_container(memory.get(key, ())).items():
             own.memory[container] = packed(on_grid(found, coarse, np.maximum)[coarse_step_of])
         if key in cpu:
-            releases = _release_times(cpu[key])
+            releases = sorted({*_rollout_times(cpu[key], ends), *revised.get(key, ())})
             own.cpu = packed(_load(on_grid(cpu[key], ends), ends, counts, releases))
-            own.released_at = int(max(releases, default=0))
+            own.releases = tuple(map(int, releases))
     return workloads
 
 
-def _release_times(cpu: Sequence[Series]) -> list[float]:
-    """Return when each ReplicaSet of a workload began to run, except the first."""
-    began: dict[Key, float] = {}
+def _rollout_times(cpu: Sequence[Series], ends: Floats) -> Iterator[float]:
+    """Yield the steps in which the pods of one ReplicaSet replace those of another, as they do in a rollback too."""
+    by_owner: dict[Key, list[Series]] = defaultdict(list)
     for series in cpu:
-        owner = owner_key(series)
-        began[owner] = min(began.get(owner, np.inf), float(series.times[0]))
-    return sorted(began.values())[1:]
+        by_owner[owner_key(series)].append(series)
+    runs = np.array([~np.isnan(on_grid(own, ends)) for own in by_owner.values()])
+    has_pods = runs.any(axis=0)
+    runs, times = runs[:, has_pods], ends[has_pods]
+    is_alone = runs.sum(axis=0) == 1
+    for first in np.flatnonzero((runs[:, 1:] & ~runs[:, :-1]).any(axis=0)) + 1:
+        # Two ReplicaSets that run side by side for longer are a paused canary, whose usage is load.
+        steps = int(np.argmax(is_alone[first : first + _LONGEST_ROLLOUT // STEP]))
+        yield from times[first : first + max(steps - 1, 1)].tolist()
+
+
+def _revision_times(weeks: History) -> dict[Key, list[float]]:
+    """Return the steps in which each StatefulSet or DaemonSet got a new template, or had pods replaced."""
+    found: dict[Key, list[float]] = defaultdict(list)
+    for series in weeks.of(Signal.REVISIONS):
+        kind = "DaemonSet" if series.label("daemonset") else "StatefulSet"
+        found[Key(kind, series.label("namespace"), series.label(kind.lower()))] += series.times.tolist()
+    return found
 
 
 def _load(cores: Floats, ends: Floats, replicas: Floats | None, releases: Sequence[float]) -> Floats:

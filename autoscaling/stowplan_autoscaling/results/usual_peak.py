@@ -7,6 +7,8 @@ from typing import Final, Literal
 
 from .report import ReportPart
 
+SHORT_HISTORY: Final = "history"
+"""The `check` of the ruling on a change that leaves less room, and was judged on under a week of history."""
 _WEEKDAYS: Final = ("Monday", "Tuesday", "Wednesday", "Thursday", "Friday", "Saturday", "Sunday")
 
 
@@ -18,6 +20,7 @@ class ReplayedPeak(ReportPart, frozen=True, kw_only=True):
 
 
 NoPeakReason = Literal["left-out", "no-prometheus", "query-failed"]
+"""Why the two weeks are missing. A recording that was made without them has left them out."""
 
 
 class PeakCoverage(ReportPart, frozen=True, kw_only=True):
@@ -50,7 +53,7 @@ class UsualPeak(ReportPart, frozen=True, kw_only=True):
     """Whether the peaks were looked for. If none is `replayed` then, the window has all that a run can be given."""
     replayed: tuple[ReplayedPeak, ...] = ()
     candidates: tuple[str, ...] = ()
-    """The candidates whose change took effect at a peak."""
+    """The candidates whose change took effect at a peak, or only lowers maxima that the replicas never passed."""
     cores: tuple[float | None, ...] = ()
     """The highest CPU in each hour of the two weeks: of the changed `workloads`, or else of all."""
     workloads: tuple[str, ...] = ()

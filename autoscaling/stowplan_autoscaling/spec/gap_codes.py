@@ -56,11 +56,29 @@ GAP_CODES: Final[Mapping[str, GapCode]] = {
         bears_on="Always",
     ),
     "peak-not-replayed": GapCode(
-        "A new maximum or memory limit is below the [usual peak](rules/verdicts.md#the-usual-peak) of a queue worker, "
-        "a Job, or a workload that scales on another metric than CPU",
+        "A new limit, maximum or quota is below the [usual peak](rules/verdicts.md#the-usual-peak) of Jobs, queue "
+        "workers, or workloads that scale on other metrics than CPU",
         remedy="replay that day ({END})",
         bears_on="Always",
         brief="a new limit is below a usual peak that was not replayed",
+    ),
+    "peak-may-be-weekly": GapCode(
+        "The change does harm only at a single peak, and the history lacks the same hours of the other week",
+        remedy="accept it with {NO_PEAK}",
+        bears_on="Always",
+        brief="the change would do harm at a peak that may be weekly",
+    ),
+    "peak-before-scale-out": GapCode(
+        "The change does harm only with the memory usage from before a scale-out by hand",
+        remedy="if more replicas mean less memory for each, accept the change with {NO_PEAK}",
+        bears_on="Always",
+        brief="the change would do harm if pods used as much memory as before a scale-out",
+    ),
+    "weeks-not-read": GapCode(
+        "The change lowers capacity, and a query for the last two weeks failed",
+        remedy="read the history again, or judge by the last day alone with {NO_PEAK}",
+        bears_on="Always",
+        brief="the last two weeks could not be read, so busier days were not checked",
     ),
     "rollout-not-rehearsed": GapCode(
         "The rehearsal of the next rollouts ended after a million failed scheduling attempts",

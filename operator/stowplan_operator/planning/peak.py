@@ -4,13 +4,15 @@ from __future__ import annotations
 
 from collections.abc import Iterator
 from contextlib import contextmanager
+from functools import partial
 from typing import TYPE_CHECKING
 
-from stowplan_autoscaling.experiment.peak.checking import PeakCheck, absence_note, week_of
+from stowplan_autoscaling.experiment.peak.checking import PeakCheck, week_of
 from stowplan_autoscaling.experiment.peak.levels import read_levels
 from stowplan_autoscaling.experiment.peak.running import PeakRunner, PeakStoppedError
 from stowplan_autoscaling.experiment.peak_findings import PeakFindings
 from stowplan_autoscaling.experiment.storage.directory import claimed
+from stowplan_autoscaling.results.usual_peak import PeakCoverage
 
 if TYPE_CHECKING:
     from stowplan_autoscaling.experiment import Plan
@@ -24,23 +26,16 @@ def week_findings(plan: Plan) -> PeakFindings:
     return PeakFindings() if levels is None or levels.absence else PeakFindings(summary=week_of(levels))
 
 
-def peak_findings(inquiry: Inquiry) -> PeakFindings | None:
-    """Return what the usual peak shows, or None if the window stands alone."""
+def peak_findings(inquiry: Inquiry) -> PeakFindings:
+    """Return what the usual peak shows, or why it was not checked."""
     plan = inquiry.early_plan.plan
     if len(plan.loaded) == 1:
         return week_findings(plan)
     levels = read_levels(plan.first)
     if levels is None:
-        return None
-    if levels.absence:
-        return PeakFindings(notes=[absence_note(levels)])
-    check = PeakCheck(plan, levels)
-    with _runner(inquiry, plan) as runner:
-        check.check_workloads(runner)
-    if check.needs_cluster:
-        with _runner(inquiry, inquiry.whole_plan) as runner:
-            check.check_cluster(runner, inquiry.whole_plan)
-    return check.findings()
+        names = (name for name in plan.loaded if name != plan.baseline)
+        return PeakFindings(coverage=dict.fromkeys(names, PeakCoverage(not_run="left-out")))
+    return PeakCheck(plan, levels, lambda: inquiry.whole_plan, partial(_runner, inquiry)).findings()
 
 
 @contextmanager

@@ -13,7 +13,7 @@ from stowplan_autoscaling.spec.errors import some_of
 from .client import Client
 from .endpoint import PrometheusError
 from .lookback import _LookbackQueries, _queries, _Reader
-from .queries import _MEMORY, _OWNED, _OWNER
+from .queries import _CONTAINERS, _MEMORY, _ONE_OFF, _OWNED, _OWNER, _union
 
 _COARSE_STEP: Final = 3 * STEP
 _REPLICAS: Final = (Signal.DEPLOYMENT_REPLICAS, Signal.STATEFULSET_REPLICAS, Signal.ROLLOUT_REPLICAS)
@@ -51,7 +51,25 @@ class _LevelQueries(_LookbackQueries):
             Signal.CPU: _Range(f"sum by ({_OWNER}) ({cores})", STEP),
             Signal.LARGEST_MEMORY: _Range(f"max by ({_OWNER}, container) ({memory})", _COARSE_STEP),
             **{signal: _highest(summaries[signal], DAY, _COARSE_STEP) for signal in _OWNERS},
+            Signal.REVISIONS: _Range(f"{self._revisions(STEP)} or {self._replaced_pods()}", STEP),
+            Signal.ONE_OFF_REQUESTS: _Range(self._one_off_requests(), STEP),
         }
+
+    def _replaced_pods(self) -> str:
+        """Return the query for the StatefulSets of which a pod was created again, under its old name."""
+        created = self.series("kube_pod_created", f'{"exported_pod" if self._is_exported else "pod"}=~".+-[0-9]+"')
+        now, before = (f"max by (namespace, pod) ({created}{shift})" for shift in ("", f" offset {STEP}s"))
+        named = f'label_replace({now} > {before}, "statefulset", "$1", "pod", "(.+)-[0-9]+")'
+        return f"count by (namespace, statefulset) ({named})"
+
+    def _one_off_requests(self) -> str:
+        """Return the query for what the running pods of Jobs and the like request, and for their number."""
+        owned, used = self.series("kube_pod_owner", _ONE_OFF), self.series(_MEMORY, *_CONTAINERS)
+        running = f"max by (namespace, pod) ({owned}) and on (namespace, pod) {used}"
+        requests = self.series("kube_pod_container_resource_requests", 'resource=~"cpu|memory|.+_gpu"')
+        of_running = f"max by (namespace, pod, container, resource) ({requests}) and on (namespace, pod) ({running})"
+        pods = _union("resource", {"pods": f"count by (namespace) ({running})"})
+        return f"sum by (namespace, resource) ({of_running}) or {pods}"
 
     def of_replicas(self, glance: int) -> dict[Signal, _Range]:
         """Return the queries for replicas. An HPA keeps a count for five minutes by default, so none is missed."""

@@ -6,7 +6,7 @@ from unittest.mock import create_autospec
 import numpy as np
 import pytest
 
-from stowplan_autoscaling.experiment.peak.running import PeakRun
+from stowplan_autoscaling.experiment.peak.running import PeakRun, PeakRunner
 from stowplan_autoscaling.fitting import Signal
 from stowplan_operator.planning import Inputs, Proposal, driver, plan, stages
 from support.commands import invoke
@@ -56,7 +56,7 @@ def harmed(found):
 
 
 def is_clean(found):
-    return not (found.rulings or found.checks or found.gaps["proposed"])
+    return not (found.rulings or found.checks or found.gaps.get("proposed"))
 
 
 def test_a_maximum_below_the_weekdays_fails_the_gate_with_a_fix_for_that_peak(tmp_path):
@@ -64,6 +64,7 @@ def test_a_maximum_below_the_weekdays_fails_the_gate_with_a_fix_for_that_peak(tm
     result = invoke("plan", "--quick", *options, "--set=hpa/web:max=3", "--fail-on=harm", code=3)
     assert result.stdout.startswith(f"Harm: {WEB} would have too few replicas")
     assert FRIDAY in " ".join(result.stdout.split())
+    assert "on 10 of the last 14 days" in " ".join(result.stdout.split())
     assert "--set hpa/shop/web:max=8" in result.stdout
     assert "The usual peak" in (tmp_path / "out/report.html").read_text()
 
@@ -72,12 +73,14 @@ def test_a_maximum_above_every_peak_passes(at_peak):
     found = at_peak(shop(), "hpa/web:max=12")
     assert is_clean(found)
     assert [peak.workload for peak in found.summary.replayed] == [WEB]
-    assert found.summary.candidates == ()
+    assert found.summary.candidates == ("proposed",)
+    assert found.coverage["proposed"].most_replicas == {WEB: 8}
 
 
 @pytest.mark.parametrize("options", [{"no_peak": True}, {"history": 6 * HOUR}])
 def test_a_window_stands_alone_if_the_user_says_so(at_peak, options):
-    assert at_peak(shop(), "hpa/web:max=3", **options) is None
+    found = at_peak(shop(), "hpa/web:max=3", **options)
+    assert (is_clean(found), found.notes, found.coverage["proposed"].not_run) == (True, [], "left-out")
 
 
 def test_a_recording_without_levels_gets_a_note_and_no_objection(at_peak, tmp_path):
@@ -87,7 +90,9 @@ def test_a_recording_without_levels_gets_a_note_and_no_objection(at_peak, tmp_pa
 
 @pytest.mark.parametrize(("since", "kinds"), [(0, []), (END - 6 * DAY, ["price"])])
 def test_a_single_peak_is_named_and_is_a_caution_only_if_it_may_be_weekly(at_peak, since, kinds):
-    found = at_peak(TwoWeeks().app("web", on_days([10], 2.0, 0.4), scaler={}, since=since), "hpa/web:max=3")
+    found = at_peak(
+        TwoWeeks().app("api", 0.2).app("web", on_days([10], 2.0, 0.4), scaler={}, since=since), "hpa/web:max=3"
+    )
     assert [ruling.kind for ruling in found.rulings] == kinds
     assert [note.code for note in found.notes] == ["single-peak"]
     assert not found.summary.replayed
@@ -187,20 +192,139 @@ def test_a_quota_must_hold_the_usual_replicas_of_a_workload_that_lends_no_load(a
 
 
 def test_a_single_peak_is_named_for_a_shared_setting(at_peak):
-    weeks = TwoWeeks().app("web", on_weekdays(2.0, 0.4), scaler={}, since=END - 3 * DAY)
+    weeks = TwoWeeks().app("web", on_weekdays(2.0, 0.4), scaler={}, since=END - 3 * DAY).app("api", 0.2)
     found = at_peak(with_quota(weeks), "resourcequota/cpu:spec.hard.cpu=3")
     assert is_clean(found)
     assert [note.code for note in found.notes] == ["single-peak"]
 
 
-def test_harm_says_if_the_workload_was_released_since_its_peak(at_peak):
-    weeks = shop()
-    new = {"namespace": NAMESPACE, "owner_kind": "ReplicaSet", "owner_name": "web-new", "container": "app"}
-    weeks.record(Signal.CPU, 0.0, END - 2 * DAY, **new)
-    owner = {"namespace": NAMESPACE, "owner_kind": "Deployment", "owner_name": "web"}
-    weeks.record(Signal.REPLICASET_OWNERS, 1, replicaset="web-new", **owner)
-    (note,) = at_peak(weeks, "hpa/web:max=3").notes
-    assert (note.code, "--no-peak" in note.remedy) == ("released-since-peak", True)
+@pytest.mark.parametrize(
+    ("busy_days", "release_day", "is_suggested"),
+    [(range(12), 12, False), ([0, 1, 2, 3, 4, 7, 8], 9, True), ([0, 1, 2, 3, 4, 7, 8, 11], 9, False)],
+)
+def test_no_peak_is_suggested_only_if_the_peak_stayed_away_since_a_release(
+    at_peak, busy_days, release_day, is_suggested
+):
+    load = on_days([day for day in busy_days if day % 7 < 5], 2.0, 0.4)
+    found = at_peak(TwoWeeks().app("web", load, scaler={}).release("web", MONDAY + release_day * DAY), "hpa/web:max=3")
+    assert harmed(found) == {WEB}
+    assert any("--no-peak" in note.remedy for note in found.notes) == is_suggested
+
+
+def gap_codes(found):
+    return [gap.code for gap in found.gaps.get("proposed", ())]
+
+
+def limited(cpu=0.2, memory=100 * MIB, *, store=None, **options):
+    return (store or TwoWeeks()).app("web", cpu, memory=memory, limits={"cpu": "500m", "memory": "8Gi"}, **options)
+
+
+@pytest.mark.parametrize(("limit", "gaps"), [("4Gi", ["weeks-not-read"]), ("9Gi", [])])
+def test_only_a_cut_needs_the_two_weeks_that_could_not_be_read(at_peak, tmp_path, limit, gaps):
+    found = at_peak(limited().write(tmp_path / "a.stowplan", failure="HTTP 500"), f"deploy/web:memoryLimit={limit}")
+    assert (gap_codes(found), found.rulings, found.coverage["proposed"].not_run) == (gaps, [], "query-failed")
+
+
+@pytest.mark.parametrize(("limit", "word"), [("4Gi", "Caution: busier days"), ("9Gi", "No harm found")])
+def test_a_cut_on_one_day_of_history_is_a_caution_that_fails_no_gate(tmp_path, limit, word):
+    recording = limited(store=TwoWeeks(days=1)).write(tmp_path / "day.stowplan")
+    options = "--snapshot", recording, "--results", tmp_path / "out", "--seeds=1", "--no-report", "-j1"
+    edit = f"--set=deploy/web:memoryLimit={limit}"
+    text = " ".join(invoke("plan", "--quick", *options, edit, "--fail-on=harm,worse,not-evaluated").stdout.split())
+    assert text.startswith(word)
+    assert "25 hours of history" in text
+
+
+@pytest.mark.parametrize(
+    ("store", "days", "replicas", "gaps"),
+    [
+        pytest.param({"days": 10}, [9], 2, ["peak-may-be-weekly"], id="no other Wednesday"),
+        pytest.param({"days": 10}, [9], 4, [], id="enough for that peak"),
+        pytest.param({"days": 10}, [12], 2, [], id="the other Saturday was quiet"),
+        pytest.param({"hole": (MONDAY + 9 * DAY, MONDAY + 10 * DAY)}, [2], 2, ["peak-may-be-weekly"], id="a lost day"),
+        pytest.param({"hole": (MONDAY + 59 * HOUR, MONDAY + 59 * HOUR + 600)}, [9], 2, [], id="ten lost minutes"),
+        pytest.param({"days": 7}, [], 2, [], id="one flat week"),
+    ],
+)
+def test_harm_at_a_peak_that_may_be_weekly_is_not_evaluated(at_peak, store, days, replicas, gaps):
+    weeks = limited(on_days(days, 1.3, 0.1), pods=5, store=TwoWeeks(**store))
+    found = at_peak(weeks, f"deploy/web:replicas={replicas}")
+    assert (gap_codes(found), found.rulings) == (gaps, [])
+
+
+def test_a_short_history_still_shows_harm(at_peak):
+    weeks = limited(on_weekdays(1.3, 0.1), pods=5, store=TwoWeeks(days=5))
+    assert harmed(at_peak(weeks, "deploy/web:replicas=2")) == {WEB}
+
+
+def until_thursday(before, after):
+    return lambda times: np.where(times < MONDAY + 10 * DAY, before, after)
+
+
+@pytest.mark.parametrize(
+    ("pods", "scaler", "limit", "harms", "gaps"),
+    [
+        (6, None, "1Gi", set(), ["peak-before-scale-out"]),
+        (6, None, "6Gi", set(), []),
+        (3, None, "800Mi", {WEB}, []),
+        (6, {"minReplicas": 6}, "1Gi", {WEB}, []),
+    ],
+)
+def test_memory_from_before_a_scale_out_by_hand_proves_no_harm(at_peak, pods, scaler, limit, harms, gaps):
+    memory = until_thursday(1300 * MIB, 500 * MIB)
+    weeks = limited(memory=memory, pods=pods, replicas=until_thursday(2, pods), scaler=scaler)
+    found = at_peak(weeks, f"deploy/web:memoryLimit={limit}")
+    assert (harmed(found), gap_codes(found)) == (harms, gaps)
+
+
+def test_a_weekly_peak_of_memory_is_harm_despite_daily_releases_and_says_how_long_it_lasts(at_peak):
+    weeks = limited(on_weekdays(0.4, 0.2), on_days([2, 9], 1500 * MIB, 100 * MIB, hours=(1, 9)))
+    found = at_peak(weeks.release("web", *range(MONDAY + DAY, END - DAY, DAY)), "deploy/web:memoryLimit=1Gi")
+    (harm,) = found.rulings
+    assert harm.title.startswith(f"{WEB} would be OOM-killed at the usual peak, as on Wednesday")
+    assert "app used 1500Mi" in harm.why[0]
+    assert "on 2 of the last 14 days, for up to 8 hours" in harm.why[1]
+    assert not found.notes
+
+
+def test_the_gap_of_a_higher_peak_takes_the_place_of_that_of_the_window(at_peak):
+    found = at_peak(limited(memory=on_weekdays(950 * MIB, 600 * MIB)), "deploy/web:memoryLimit=1Gi")
+    (gap,), (milder,) = found.gaps["proposed"], found.milder_gaps["proposed"]
+    assert ("950Mi" in gap.reason, "600Mi" in milder.reason) == (True, True)
+
+
+@pytest.mark.parametrize(("most", "harms"), [(3, {WEB}), (12, set())])
+def test_an_undecided_run_is_repeated_at_the_time_of_its_harm(at_peak, monkeypatch, most, harms):
+    monkeypatch.setattr(PeakRunner, "had_room", lambda *_: False)
+    weeks = shop().app("night", on_weekdays(3.0, 0.4, hours=(1, 3)), scaler={})
+    assert harmed(at_peak(weeks, f"hpa/web:max={most}", "hpa/night:max=400")) == harms
+
+
+@pytest.mark.parametrize(("limit", "harms"), [("900m", set()), ("300m", {WEB})])
+def test_a_schedule_runs_on_the_clock_of_its_own_peak(at_peak, limit, harms):
+    weeks = TwoWeeks().app("backup", on_weekdays(0.4, 0.1, hours=(2, 3)))
+    weeks.app("web", on_weekdays(3.0, 0.2), replicas=on_weekdays(6, 2, hours=(9, 18)), limits={"cpu": "1"})
+    hours = {"timezone": "UTC", "start": "0 9 * * 1-5", "end": "0 18 * * 1-5", "desiredReplicas": "6"}
+    spec = {"scaleTargetRef": {"name": "web"}, "minReplicaCount": 2, "triggers": [{"type": "cron", "metadata": hours}]}
+    meta = {"name": "web", "namespace": NAMESPACE}
+    weeks.cluster.add({"apiVersion": "keda.sh/v1alpha1", "kind": "ScaledObject", "metadata": meta, "spec": spec})
+    edits = "deploy/backup:memory=250Mi", "deploy/web:cpu=300m", f"deploy/web:cpuLimit={limit}"
+    assert harmed(at_peak(weeks, *edits)) == harms
+
+
+@pytest.mark.parametrize(("days", "cores", "gaps"), [([2, 9], 6, ["peak-not-replayed"]), ([2, 9], 7, []), ([9], 6, [])])
+def test_a_lower_quota_must_hold_the_usual_peak_of_jobs(at_peak, days, cores, gaps):
+    weeks = with_quota(limited())
+    for resource, amount in {"cpu": 6, "pods": 3}.items():
+        weeks.record(Signal.ONE_OFF_REQUESTS, on_days(days, amount, np.nan), namespace=NAMESPACE, resource=resource)
+    assert gap_codes(at_peak(weeks, f"resourcequota/cpu:spec.hard.cpu={cores}")) == gaps
+
+
+@pytest.mark.parametrize(("days", "is_said"), [(3, True), (10, False)])
+def test_a_drill_says_if_its_history_lacks_weekdays(tmp_path, days, is_said):
+    recording = limited(store=TwoWeeks(days=days)).write(tmp_path / "day.stowplan")
+    options = "--snapshot", recording, "--results", tmp_path / "out", "--no-confirm", "--no-report", "-j1"
+    assert (f"only {days} days of history" in " ".join(invoke("drill", "node", *options).stdout.split())) == is_said
 
 
 @pytest.mark.parametrize(("hours", "nodes"), [((0, 24), 3 + 112 / 168), ((10, 11), None)])

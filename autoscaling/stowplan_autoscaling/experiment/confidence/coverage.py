@@ -80,7 +80,7 @@ def coverage_of(
             *_frozen(change, plan.first, loaded),
             *_unknown_load(loaded),
             *_unknown_usage(change, loaded),
-            *limit_gaps(plan.first, loaded),
+            *(gap for gap in limit_gaps(plan.first, loaded) if gap not in plan.peak.milder_gaps.get(name, ())),
             *job_limit_gaps(change, plan.first, loaded),
         ]
         decisive = [*backtest.decisive_totals, *backtest.workloads] if backtest else []

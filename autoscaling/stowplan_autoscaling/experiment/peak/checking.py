@@ -1,41 +1,39 @@
-"""Replay the usual peaks that bear on a change, and collect the harm and the gaps that they show."""
+"""Judge a plan's candidates by the two weeks before its window, or by what is missing of those."""
 
 from __future__ import annotations
 
-from collections.abc import Collection, Iterator, Mapping
+from collections.abc import Callable, Collection, Iterator
+from contextlib import AbstractContextManager
+from functools import cached_property
 from typing import TYPE_CHECKING, Final
 
+import numpy as np
 from msgspec.structs import replace
 
+from stowplan_autoscaling.experiment.capacity.cuts import Cuts
 from stowplan_autoscaling.experiment.capacity.scaling import Scaling
+from stowplan_autoscaling.experiment.comparison import Ruling
 from stowplan_autoscaling.experiment.confidence.coverage import changes_of
 from stowplan_autoscaling.experiment.peak_findings import PeakFindings
-from stowplan_autoscaling.experiment.small_run.rules import edited_workloads
-from stowplan_autoscaling.experiment.wording.answer import causes_of
-from stowplan_autoscaling.experiment.wording.predictions import prediction
 from stowplan_autoscaling.inputs.formats.amounts import HOURS_PER_MONTH
-from stowplan_autoscaling.inputs.keys import Key
-from stowplan_autoscaling.loading.queries.limits import limit_gaps
 from stowplan_autoscaling.results.notes import Note, note
-from stowplan_autoscaling.results.usual_peak import ReplayedPeak, UsualPeak, day_and_time
+from stowplan_autoscaling.results.usual_peak import SHORT_HISTORY, PeakCoverage, UsualPeak, history_length
 from stowplan_autoscaling.spec.gaps import new_gap
-from stowplan_autoscaling.spec.measures import family_of
-from stowplan_autoscaling.text.terms import Term
 
-from .choosing import Sharing, common_peak, own_peak, steepest_rise
-from .lending import Lending, PeakTimes
-from .levels import HOUR, STEP, Levels, read_levels
-from .running import PeakRun, PeakRunner
+from .choosing import changed_workloads, lower_maximum
+from .doubts import Doubt, Readings
+from .levels import HOUR, STEP, WEEK, Levels, read_levels, unpacked
+from .replaying import Replays
 from .unreplayed import UnreplayedPeaks, single_peak_notes
 
 if TYPE_CHECKING:
-    from stowplan_autoscaling.experiment.comparison import ComparisonReport, Ruling
     from stowplan_autoscaling.experiment.plan import Plan
+    from stowplan_autoscaling.spec.recording import Gap
 
-_OF_MEMORY: Final = ("memory-peak-unknown", "page-cache-reclaimed")
-_COUNTED_GAPS: Final = (*_OF_MEMORY, "cpu-bursts-unknown", "node-not-simulated")
-"""These gaps depend on the load. The window reports all others."""
+    from .running import PeakRunner
+
 _MOST_NOTES: Final = 2
+_MAXIMA: Final = ("spec.maxReplicas", "spec.maxReplicaCount")
 
 
 def week_of(levels: Levels) -> UsualPeak:
@@ -44,181 +42,165 @@ def week_of(levels: Levels) -> UsualPeak:
     return UsualPeak(window_start=levels.window_start, window_end=levels.window_end, week_monthly=monthly)
 
 
-def absence_note(levels: Levels) -> Note:
-    """Return the note of an answer that lacks the levels."""
-    return note("no-levels", f"busier days were not checked, because {levels.absence}", is_decisive=True)
+def history_notes(levels: Levels) -> Iterator[Note]:
+    """Yield a note if the history cannot show every day of the week."""
+    if not levels.has_week:
+        yield note("no-levels", _not_checked(levels), is_decisive=True)
+
+
+def _not_checked(levels: Levels) -> str:
+    reason = levels.absence or f"Prometheus has only {history_length(levels.hours)} of history"
+    return f"busier days were not checked, because {reason}"
 
 
 class PeakCheck:
-    """The check of a plan's candidates."""
+    """The check of a plan's candidates. `whole` returns the plan in which all namespaces have a load."""
 
-    def __init__(self, plan: Plan, levels: Levels) -> None:
-        self._plan, self._levels = plan, levels
-        self._today, self._changes = Scaling(plan.first), changes_of(plan)
-        self._sides = {name: Scaling(plan.loaded[name]) for name in self._changes}
-        self._edited = {
-            name: sorted(edited_workloads(changes) | set(changes.workloads)) for name, changes in self._changes.items()
-        }
-        self._found = PeakFindings(gaps={name: [] for name in self._sides})
-        self._replayed: list[ReplayedPeak] = []
-        self._effective: set[str] = set()
-        self._sharers: list[Collection[str]] = []
-        """The groups of workloads at whose common peaks the whole cluster has to run."""
-        self._undecided: list[PeakRun] = []
-        """The runs of workloads alone that have to be repeated with their neighbours and pools."""
-
-    @property
-    def needs_cluster(self) -> bool:
-        """Whether `check_cluster` has to follow `check_workloads`."""
-        return bool(self._sharers or self._undecided)
-
-    def check_workloads(self, runner: PeakRunner) -> None:
-        """Judge each changed workload at its own peak, and find out what the change shares with others."""
-        own: dict[str, PeakTimes] = {}
-        rises: dict[str, PeakTimes] = {}
-        for name, after in self._sides.items():
-            for workload in self._edited[name]:
-                unreplayed = UnreplayedPeaks(self._levels, self._today, after, workload)
-                self._found.gaps[name] += unreplayed.gaps()
-                self._found.rulings += unreplayed.cautions()
-                self._found.notes += unreplayed.notes()
-                is_stopped = workload in self._changes[name].stopped
-                if not is_stopped and (times := own_peak(self._levels, self._today, after, workload)):
-                    own[workload] = times
-                if not is_stopped and (rise := steepest_rise(self._levels, self._today, after, workload)):
-                    rises[workload] = PeakTimes(rise)
-        rises = {
-            name: rise for name, rise in rises.items() if name not in own or abs(rise.cpu - own[name].cpu) > HOUR / 2
-        }
-        for peaks in (own, rises):
-            if peaks and not all(map(self._is_harmful, self._sides)):
-                self._run_alone(runner, peaks)
-        for name in self._sides:
-            if not self._is_harmful(name):
-                self._sharers += self._sharers_of(name)
-
-    def check_cluster(self, runner: PeakRunner, whole: Plan) -> None:
-        """Judge the whole cluster at each common peak. In the plan `whole`, all namespaces have a load."""
-        levels = self._levels = read_levels(whole.first) or self._levels
-        if levels.absence:
-            self._found.notes.insert(0, absence_note(levels))
-        today, peaks = Scaling(whole.first), list[int]()
-        of_changed = [common_peak(levels, today, run.workloads) or run.lending.peak for run in self._undecided]
-        for peak in (*of_changed, *(common_peak(levels, today, workloads) for workloads in self._sharers)):
-            if peak is not None and all(abs(peak - other) >= HOUR for other in peaks):
-                peaks.append(peak)
-        for peak in peaks:
-            if not all(map(self._is_harmful, self._sides)):
-                # A workload whose own run was undecided brings its peak of memory, which may be at other hours.
-                undecided = (item for alone in self._undecided for item in alone.lending.own.items())
-                own = {name: PeakTimes(peak, times.memory) for name, times in undecided if times.memory}
-                run = PeakRun(whole, Lending(levels, today, peak, own))
-                self._keep(runner, run, runner.compared(run), own)
-                self._replayed.append(ReplayedPeak(at=peak))
+    def __init__(
+        self,
+        plan: Plan,
+        levels: Levels,
+        whole: Callable[[], Plan],
+        runner: Callable[[Plan], AbstractContextManager[PeakRunner]],
+    ) -> None:
+        self._plan, self._levels, self._whole, self._runner = plan, levels, whole, runner
+        today = Scaling(plan.first)
+        self._cuts = {name: Cuts(today, Scaling(plan.loaded[name]), own) for name, own in changes_of(plan).items()}
+        self._sides = [cuts.after for cuts in self._cuts.values()]
+        self._readings = Readings(levels, today, self._sides)
 
     def findings(self) -> PeakFindings:
-        """Return all that was found."""
-        levels, found = self._levels, self._found
-        shown = sorted({workload for edited in self._edited.values() for workload in edited if levels.of(workload).cpu})
-        if any(not peak.workload for peak in self._replayed):
-            shown = []
-        if self._sharers or any(changes.is_cluster_wide for changes in self._changes.values()):
-            found.notes += single_peak_notes(levels, levels.workloads)
-        notes = dict.fromkeys(found.notes)
-        found.notes = [replace(own, is_decisive=place < _MOST_NOTES) for place, own in enumerate(notes)]
-        found.summary = replace(
-            week_of(levels), is_checked=not levels.absence, replayed=tuple(self._replayed), workloads=tuple(shown),
-            candidates=tuple(sorted(self._effective)), cores=_hourly_cores(levels, shown or levels.workloads),
-        )  # fmt: skip
+        """Make the runs, and return all that the history shows."""
+        if self._levels.absence:
+            return self._without_history(self._levels, self._cuts)
+        found = self._replayed(self._cuts, None)
+        for doubt in Doubt:
+            found.add(self._in_doubt(found.without_harm(self._cuts), doubt))
+        if not self._levels.has_week:
+            found.add(self._without_history(self._levels, found.without_harm(self._cuts)))
+        levels = self._whole_readings.recorded if found.is_of_cluster else self._levels
+        for name, cuts in self._cuts.items():
+            found.add(self._unreplayed(levels, cuts, is_shared=found.is_of_cluster or cuts.changes.is_cluster_wide))
+            most = _unreached_maxima(levels, cuts)
+            edits = [record for record in cuts.changes.records if record.bearing == "capacity"]
+            if most and all(edit.leaf.path in _MAXIMA and most.keys() >= set(edit.workloads) for edit in edits):
+                found.effective.add(name)
+            found.coverage[name] = replace(
+                found.coverage.get(name, PeakCoverage()), hours=levels.hours, most_replicas=most,
+                replayed=tuple(found.replayed.get(name, ())), has_harm=not found.without_harm([name]),
+            )  # fmt: skip
+        found.notes = [replace(own, is_decisive=place < _MOST_NOTES) for place, own in enumerate(found.notes)]
+        found.summary = self._summary(levels, found)
         return found
 
-    def _run_alone(self, runner: PeakRunner, own: Mapping[str, PeakTimes]) -> None:
-        lending = Lending(self._levels, self._today, next(iter(own.values())).cpu, own)
-        run = PeakRun.of_workloads(self._plan, lending, sorted(own))
-        report = runner.compared(run)
-        if not runner.had_room(run):
-            # Only the real pools and neighbours can tell what a Pending pod means.
-            self._undecided.append(run)
-            self._keep(runner, run, replace(report, rulings=tuple(filter(_is_about_memory, report.rulings))), own)
-            return
-        self._keep(runner, run, report, own)
-        self._replayed += [ReplayedPeak(at=times.cpu, workload=workload) for workload, times in own.items()]
-        passing = [name for name in self._sides if not self._is_harmful(name)]
-        adds_pods = any(self._sides[name].is_autoscaled(workload) for name in passing for workload in own)
-        if any(runner.involves_neighbours(run, name, self._changes[name]) for name in passing):
-            self._undecided.append(run)
-        elif adds_pods and self._plan.first.pools:
-            late = runner.compared(run.with_late_pods())
-            if any(ruling.blocks and ruling.metric and ruling.candidate in passing for ruling in late.rulings):
-                self._undecided.append(run)
+    @cached_property
+    def _whole_readings(self) -> Readings:
+        whole = self._whole()
+        if whole is self._plan:
+            return self._readings
+        return Readings(read_levels(whole.first) or self._levels, Scaling(whole.first), self._sides)
 
-    def _sharers_of(self, candidate: str) -> Iterator[Collection[str]]:
-        """Yield the workloads under each quota, in each pool or on the nodes that a change bears on."""
-        after, placement = self._sides[candidate], self._today.placement
-        sharing = Sharing(self._levels, self._today, after, self._changes[candidate])
-        for namespace in sharing.quota_namespaces():
-            workloads = [name for name in placement.workloads if Key.parse(name).namespace == namespace]
-            if common_peak(self._levels, self._today, workloads) is not None:
-                yield workloads
-        short, pools = sharing.short_of_room(), sharing.edited_pools()
-        pools.update(pool.name for name in short for pool in after.placement.pools(name))
-        for pool_name in sorted(pools):
-            yield [
-                name for name in placement.workloads if any(pool.name == pool_name for pool in placement.pools(name))
-            ]
-        if not pools and (short or sharing.is_shared_setting()):
-            yield placement.workloads
+    def _replayed(self, candidates: Collection[str], doubt: Doubt | None) -> PeakFindings:
+        """Return what the runs show at the certain peaks, or else at those with a `doubt`."""
 
-    def _is_harmful(self, candidate: str) -> bool:
-        harms = [ruling for ruling in self._found.rulings if ruling.kind == "harm"]
-        return candidate in {harm.candidate for harm in harms} | {check.candidate for check in self._found.checks}
+        def replays(plan: Plan, readings: Readings, names: Collection[str]) -> Replays:
+            levels, only = (readings.certain, None) if doubt is None else readings.with_doubt(doubt)
+            return Replays(plan, readings.today, levels, {name: self._cuts[name] for name in names}, only)
 
-    def _keep(self, runner: PeakRunner, run: PeakRun, report: ComparisonReport, own: Mapping[str, PeakTimes]) -> None:
-        """Keep the harm and the gaps of a run, each with the time of its peak."""
+        alone = replays(self._plan, self._readings, candidates)
+        with self._runner(self._plan) as runner:
+            found, undecided = alone.of_workloads(runner)
+        passing = found.without_harm(candidates)
+        groups = [group for name in passing for group in alone.sharers_of(name)]
+        if not passing or not (groups or undecided):
+            return found
+        readings = self._whole_readings
+        if readings.recorded.absence:
+            suspects = {harm.candidate for _, harms in undecided for harm in harms}
+            found.add(self._without_history(readings.recorded, passing, suspects))
+            return found
+        with self._runner(self._whole()) as runner:
+            found.add(replays(self._whole(), readings, passing).of_cluster(runner, undecided, groups))
+        found.is_of_cluster = True
+        return found
 
-        def time_of(workload: str, *, is_memory: bool = False) -> int:
-            times = own.get(workload, PeakTimes(run.lending.peak))
-            return next(iter(times.memory.values())) if is_memory and times.memory else times.cpu
+    def _in_doubt(self, candidates: Collection[str], doubt: Doubt) -> PeakFindings:
+        """Return the gaps of the cuts that do harm at a peak which may not come again."""
+        levels, workloads = self._readings.with_doubt(doubt)
+        # The neighbours' single peaks are not known until the whole cluster is read.
+        if not (workloads or levels.counts_single_peaks) or not (
+            cut := [name for name in candidates if self._cuts[name]]
+        ):
+            return PeakFindings()
+        found = self._replayed(cut, doubt)
+        harmed: dict[str, dict[str, Gap]] = {}
+        for harm in found.harms:
+            harmed.setdefault(harm.candidate, {}).setdefault(harm.workload, self._readings.gap(doubt, harm))
+        for name, gaps in harmed.items():
+            found.gaps[name] = [*gaps.values(), *found.gaps[name]]
+        found.rulings, found.checks, found.harms, found.causes, found.notes = [], [], [], {}, []
+        return found
 
-        found = self._found
-        passing = [name for name in self._sides if not self._is_harmful(name)]
-        harms = [harm for harm in report.rulings if harm.blocks and harm.metric and harm.candidate in passing]
-        if harms:
-            report = runner.with_tried_fixes(run, report)
-        for harm in harms:
-            self._keep_harm(report, harm, time_of(harm.workload, is_memory=_is_about_memory(harm)))
-        baseline = next(candidate for candidate in report.candidates if candidate.is_baseline)
-        for candidate in (candidate for candidate in report.candidates if candidate.name in passing):
-            found.causes[candidate.name] = causes_of(report, candidate)
-            if candidate.metrics != baseline.metrics:
-                self._effective.add(candidate.name)
-            gaps = found.gaps[candidate.name]
-            of_window = limit_gaps(self._plan.first, self._plan.loaded[candidate.name])
-            known = {(gap.code, gap.workloads) for gap in (*gaps, *of_window)}
-            for gap in report.coverage.gaps_of(candidate.name) if report.coverage else ():
-                if gap.code in _COUNTED_GAPS and (gap.code, gap.workloads) not in known:
-                    peak = time_of(next(iter(gap.workloads), ""), is_memory=gap.code in _OF_MEMORY)
-                    reason = f"on {day_and_time(peak)}, {gap.reason}"
-                    gaps.append(
-                        new_gap(gap.code, reason, remedy=gap.remedy, workloads=gap.workloads, bears_on="Always")
+    def _without_history(
+        self, levels: Levels, candidates: Collection[str], suspects: Collection[str] = ()
+    ) -> PeakFindings:
+        """Return what a missing or short history means. The `suspects` have shown harm that it cannot clear."""
+        found, cause = PeakFindings(), levels.cause if levels.absence else None
+        for name in candidates:
+            found.coverage[name] = PeakCoverage(not_run=cause)
+            if cause == "left-out" or not (name in suspects or self._cuts[name]):
+                found.notes = list(history_notes(levels))
+            elif cause == "query-failed":
+                found.gaps[name] = [new_gap("weeks-not-read", levels.absence)]
+            else:
+                title = _not_checked(levels)
+                why = "The change leaves less room for a peak, and it takes seven days of history to see each weekday."
+                found.rulings.append(
+                    Ruling(
+                        candidate=name, kind="price", text=f"leaves less room for a peak, and {title}",
+                        check=SHORT_HISTORY, title=title, why=(why,),
                     )
-        if report.review is not None and not run.workloads:
-            when = f"This is at the usual peak, as on {day_and_time(run.lending.peak)}."
-            checks = (check for check in report.review.findings if check.check in {"rollout", "rebuilt"})
-            found.checks += [replace(check, why=(*check.why, when)) for check in checks if check.candidate in passing]
+                )  # fmt: skip
+        return found
 
-    def _keep_harm(self, report: ComparisonReport, harm: Ruling, peak: int) -> None:
-        when = f"at the usual peak, as on {day_and_time(peak)}"
-        title = f"{prediction(report, harm, lasts=False)} {when}"
-        self._found.rulings.append(replace(harm, check="peak", text=f"{harm.text} {when}", title=title))
-        if self._levels.of(harm.workload).released_at > peak:
-            remedy = f"if it needs less now, leave out the peak with {Term.NO_PEAK}"
-            released = f"{harm.workload} was released since that peak"
-            self._found.notes.insert(0, note("released-since-peak", released, remedy=remedy, is_decisive=True))
+    def _unreplayed(self, levels: Levels, cuts: Cuts, *, is_shared: bool) -> PeakFindings:
+        """Return the cautions and notes on the peaks that no run of a candidate had."""
+        if levels.with_single_peaks is not levels and cuts:
+            levels = levels.with_single_peaks
+        found = PeakFindings()
+        for workload in changed_workloads(cuts.changes):
+            unreplayed = UnreplayedPeaks(levels, cuts.today, cuts.after, workload)
+            found.rulings += unreplayed.cautions()
+            found.notes += unreplayed.notes()
+        if is_shared:
+            found.notes += single_peak_notes(levels, levels.workloads)
+        return found
+
+    def _summary(self, levels: Levels, found: PeakFindings) -> UsualPeak:
+        replayed = tuple(dict.fromkeys(peak for peaks in found.replayed.values() for peak in peaks))
+        changed = {workload for cuts in self._cuts.values() for workload in changed_workloads(cuts.changes)}
+        shown = sorted(workload for workload in changed if levels.of(workload).cpu)
+        if any(not peak.workload for peak in replayed):
+            shown = []
+        return replace(
+            week_of(levels), is_checked=not any(own.not_run for own in found.coverage.values()), replayed=replayed,
+            workloads=tuple(shown), candidates=tuple(sorted(found.effective)),
+            cores=_hourly_cores(levels, shown or levels.workloads),
+        )  # fmt: skip
 
 
-def _is_about_memory(ruling: Ruling) -> bool:
-    return family_of(ruling.metric) == "oomKills"
+def _unreached_maxima(levels: Levels, cuts: Cuts) -> dict[str, int]:
+    """Return the highest replicas of each workload that has not passed its lower maximum, in a week or more."""
+    found = {}
+    for workload in changed_workloads(cuts.changes):
+        replicas, most = (
+            np.nan_to_num(unpacked(levels.of(workload).replicas)),
+            lower_maximum(cuts.today, cuts.after, workload),
+        )
+        is_old = replicas[: (WEEK + HOUR) // STEP].any()
+        if most is not None and levels.has_week and is_old and replicas.max() <= most:
+            found[workload] = int(replicas.max())
+    return found
 
 
 def _hourly_cores(levels: Levels, workloads: Collection[str]) -> tuple[float | None, ...]:

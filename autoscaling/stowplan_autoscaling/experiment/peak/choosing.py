@@ -33,6 +33,11 @@ def cpu_peaks(levels: Levels, workloads: Iterable[str]) -> Peaks:
     return levels.peaks(levels.total_cpu(workloads), reached=_REACHED)
 
 
+def changed_workloads(changes: Changes) -> list[str]:
+    """Return the workloads that a change edits, or affects directly."""
+    return sorted(rules.edited_workloads(changes) | set(changes.workloads))
+
+
 def lower_maximum(today: Scaling, after: Scaling, workload: str) -> int | None:
     """Return the most replicas that a change allows an autoscaled workload, if that is fewer than today."""
     old, new = today.bounds.get(workload), after.bounds.get(workload)
@@ -49,11 +54,15 @@ def own_peak(levels: Levels, today: Scaling, after: Scaling, workload: str) -> P
         return None
     of_memory = {container: levels.peaks(unpacked(level)) for container, level in own.memory.items()}
     memory = {container: peaks.usual_at for container, peaks in of_memory.items() if peaks.usual > peaks.window}
+    limits = lower_memory_limits(today, after, workload)
+    for container, peaks in of_memory.items():
+        if peaks.window > limits.get(container, np.inf):
+            # With less memory than the window has, the run would advise a limit that is still too low.
+            memory.setdefault(container, peaks.window_at)
     cpu, most = levels.peaks(unpacked(own.cpu), reached=_REACHED), lower_maximum(today, after, workload)
     needed_more = most is not None and levels.peaks(unpacked(own.replicas)).usual > most
     if today.lends_cpu(workload) and (cpu.is_above_window or (needed_more and cpu.usual > cpu.window)):
         return PeakTimes(cpu.usual_at, memory)
-    limits = lower_memory_limits(today, after, workload)
     for container, peaks in of_memory.items():
         if peaks.is_above_window or peaks.window <= limits.get(container, np.inf) < peaks.usual:
             return PeakTimes(peaks.usual_at, memory)

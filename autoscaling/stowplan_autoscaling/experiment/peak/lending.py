@@ -60,7 +60,7 @@ class Lending:
     def __init__(
         self, levels: Levels, today: Scaling, peak: int, own: Mapping[str, PeakTimes] | None = None, lead: int = HOUR
     ) -> None:
-        self._levels, self._today, self.own, self._lead = levels, today, own or {}, lead
+        self.levels, self._today, self.own, self._lead = levels, today, own or {}, lead
         self.peak, self.start = peak, peak - lead
         self.offset = (self.start - levels.window_start) % DAY
         """The second of the window that has the same time of day as the start."""
@@ -78,7 +78,7 @@ class Lending:
 
     def from_peak(self) -> Lending:
         """Return the same load for a short run, which has to begin at the peak."""
-        return Lending(self._levels, self._today, self.peak, self.own, lead=0)
+        return Lending(self.levels, self._today, self.peak, self.own, lead=0)
 
     def lent(self, loaded: LoadedSimulation) -> LoadedSimulation:
         """Return one side of a comparison under this load, with its workloads at rest when the run begins."""
@@ -117,7 +117,7 @@ class Lending:
     def replicas(self, side: Scaling, workload: str) -> Floats:
         """Return the replicas at which a workload would rest in each step of the run."""
         if self._is_lent(workload):
-            peak = self._times_of(workload).cpu
+            peak = self.times_of(workload).cpu
             return side.at_rest(workload, self._load(workload, peak), self._recorded_replicas(workload, peak))
         recording, recorded = self._today.loaded.recording, np.ones(len(_SECONDS))
         if recording is not None and workload in recording.columns:
@@ -128,31 +128,32 @@ class Lending:
     # ---- the load ----------------------------------------------------------------------------
 
     def _is_lent(self, workload: str) -> bool:
-        return self._today.lends_load(workload) and bool(self._levels.of(workload).cpu)
+        return self._today.lends_load(workload) and bool(self.levels.of(workload).cpu)
 
-    def _times_of(self, workload: str) -> PeakTimes:
+    def times_of(self, workload: str) -> PeakTimes:
+        """Return the times whose usage a workload gets."""
         return self.own.get(workload, PeakTimes(self.peak))
 
     def _around(self, level: Floats, peak: int) -> Floats:
-        return np.interp(peak - self._lead + _SECONDS, self._levels.times, self._levels.filled(level))
+        return np.interp(peak - self._lead + _SECONDS, self.levels.times, self.levels.filled(level))
 
     def _recorded_replicas(self, workload: str, peak: int) -> Floats:
-        own = self._levels.of(workload)
+        own = self.levels.of(workload)
         # Before a workload existed, it gets the window's highest load, and so the replicas of that load.
         exists = ~np.isnan(unpacked(own.cpu))
-        return np.ceil(self._around(np.where(exists, self._levels.recurring(own.replicas), np.nan), peak))
+        return np.ceil(self._around(np.where(exists, self.levels.recurring(own.replicas), np.nan), peak))
 
     def _load(self, workload: str, peak: int) -> Floats:
         """Return the cores of each step, less what the pods of that day used by merely running."""
         if not self._today.lends_cpu(workload):
             return np.zeros(len(_SECONDS))
-        cores = self._around(self._levels.recurring(self._levels.of(workload).cpu), peak)
+        cores = self._around(self.levels.recurring(self.levels.of(workload).cpu), peak)
         return np.maximum(cores - self._today.usage[workload].idle_cpu * self._recorded_replicas(workload, peak), 0.0)
 
     def _entry(self, entry: Demand) -> Demand:
         workload = str(entry.target)
         if entry.usage is not None and self._is_lent(workload):
-            load = self._load(workload, self._times_of(workload).cpu)
+            load = self._load(workload, self.times_of(workload).cpu)
             return entry.model_copy(update={"series": _sloped(load), "usage": self._with_memory(workload, entry.usage)})
         if entry.usage is None and entry.worker is None:
             return entry
@@ -173,7 +174,7 @@ class Lending:
 
     def _with_memory(self, workload: str, usage: Usage) -> Usage:
         """Return the usage with the recorded memory of the busiest pod. The mean pod keeps its share of that."""
-        recorded, times = self._levels.of(workload).memory, self._times_of(workload)
+        recorded, times = self.levels.of(workload).memory, self.times_of(workload)
         limits = limits_of(self._today.placement.workloads[workload], "memory")
         sidecars = {sidecar.name: sidecar.memory for sidecar in usage.sidecars}
         containers, update = [], dict[str, object]()
@@ -182,7 +183,7 @@ class Lending:
                 containers.append(worst)
                 continue
             peak = times.memory.get(worst.name, times.cpu)
-            sizes = self._around(self._levels.recurring(recorded[worst.name]), peak)
+            sizes = self._around(self.levels.recurring(recorded[worst.name]), peak)
             # More than today's limit was used under an earlier one, and would only kill the pods of both sides.
             sizes = base = np.minimum(sizes, _BELOW_LIMIT * limits.get(worst.name, np.inf))
             if worst.name not in sidecars and usage.memory_per_core:

@@ -4,14 +4,17 @@ from __future__ import annotations
 
 import zlib
 from collections.abc import Iterable
+from functools import cached_property
 from pathlib import Path
-from typing import TYPE_CHECKING, Final, Literal, NamedTuple
+from typing import TYPE_CHECKING, Final, NamedTuple
 
 import msgspec
 import numpy as np
+from numpy.typing import NDArray
 
 from stowplan_autoscaling.inputs.errors import InputError
 from stowplan_autoscaling.kernel import SECOND
+from stowplan_autoscaling.results.usual_peak import NoPeakReason
 
 if TYPE_CHECKING:
     from stowplan_autoscaling.demand.series import Floats
@@ -26,8 +29,8 @@ TWO_WEEKS: Final = 2 * WEEK
 CLEARLY_MORE: Final = 1.1
 """A peak is replayed if it is above this multiple of the window's."""
 
-AbsenceCause = Literal["left-out", "query-failed", "no-prometheus"]
-"""Why the two weeks are missing. A recording that was made without them has left them out."""
+Steps = NDArray[np.bool_]
+"""Whether something holds, for each step of the two weeks."""
 
 
 class Peaks(NamedTuple):
@@ -39,6 +42,7 @@ class Peaks(NamedTuple):
     usual_at: int
     """The Unix time at which the level first reached its usual peak on that day."""
     highest_at: int
+    window_at: int
 
     @property
     def is_above_window(self) -> bool:
@@ -59,11 +63,11 @@ class WorkloadLevels(msgspec.Struct, kw_only=True):
     memory: dict[str, bytes] = {}
     """The working set of the busiest pod, by container."""
     replicas: bytes = b""
-    released_at: int = 0
-    """The Unix time at which its newest ReplicaSet began to run, if it had several."""
+    releases: tuple[int, ...] = ()
+    """The Unix times at which new pods began to replace its old ones."""
 
 
-class Levels(msgspec.Struct, kw_only=True):
+class Levels(msgspec.Struct, kw_only=True, dict=True):
     """The levels of the two weeks that end with the window. Times are Unix seconds."""
 
     window_start: int
@@ -73,14 +77,54 @@ class Levels(msgspec.Struct, kw_only=True):
     """What the nodes of the last seven days cost per hour, if that clearly differs from the window."""
     absence: str = ""
     """Why there are no levels, as a clause."""
-    cause: AbsenceCause = "left-out"
+    cause: NoPeakReason = "left-out"
     """The kind of `absence`, if there is one."""
+    job_requests: dict[str, dict[str, bytes]] = {}
+    """What the running pods of Jobs and the like requested together, by namespace and resource, including `pods`."""
+    counts_single_peaks: bool = False
+    """Whether a single peak counts as usual if the other week has no data for its hours."""
 
     @property
     def times(self) -> Floats:
         """The time at which each step begins."""
         end = self.window_end // STEP * STEP
         return np.arange(end - TWO_WEEKS, end, STEP, dtype=np.float64)
+
+    @cached_property
+    def has_data(self) -> Steps:
+        """The steps in whose hour the usage was recorded, or nothing ran that could have had any."""
+        has_usage, has_replicas, has_pods = np.zeros((3, len(self.times)), dtype=bool)
+        for own in self.workloads.values():
+            replicas = unpacked(own.replicas)
+            has_replicas |= ~np.isnan(replicas)
+            if own.cpu:
+                has_usage |= ~np.isnan(unpacked(own.cpu)) & (replicas != 0)
+                has_pods |= replicas > 0
+            else:
+                has_usage |= ~np.isnan(unpacked(next(iter(own.memory.values()), b"")))
+        by_hour = (has_usage | (has_replicas & ~has_pods)).reshape(-1, HOUR // STEP)
+        return np.repeat(by_hour.any(axis=1), HOUR // STEP)
+
+    @property
+    def hours(self) -> int:
+        """How many hours have data."""
+        return int(self.has_data.sum()) * STEP // HOUR
+
+    @property
+    def has_week(self) -> bool:
+        """Whether seven days or more have data."""
+        return self.hours * HOUR >= WEEK
+
+    @cached_property
+    def _lacks_other_week(self) -> Steps:
+        return self.has_data & ~np.roll(self.has_data, WEEK // STEP)
+
+    @cached_property
+    def with_single_peaks(self) -> Levels:
+        """The same history in which each peak that may be weekly counts as usual, or itself if there can be none."""
+        if self.has_week and self._lacks_other_week.any():
+            return msgspec.structs.replace(self, counts_single_peaks=True)
+        return self
 
     def of(self, workload: str) -> WorkloadLevels:
         """Return a workload's levels, which are empty if it is not known."""
@@ -99,13 +143,19 @@ class Levels(msgspec.Struct, kw_only=True):
         second = _last_highest(np.where(is_other_day, values, -1.0))
         recent = _last_highest(np.where(times >= times[0] + WEEK, values, -1.0))
         usual = recent if values[recent] <= values[second] else second
+        window = _last_highest(np.where(times >= self.window_start, values, -1.0))
+        if self.counts_single_peaks:
+            single = _last_highest(np.where(self._lacks_other_week, values, -1.0))
+            if values[single] > CLEARLY_MORE * max(values[usual], values[window]):
+                usual = single
         is_there = (days == days[usual]) & (values >= reached * values[usual]) & (values <= values[usual])
         return Peaks(
-            window=float(values[times >= self.window_start].max()),
+            window=float(values[window]),
             usual=float(values[usual]),
             highest=float(values[top]),
             usual_at=int(times[is_there][0]),
             highest_at=int(times[top]),
+            window_at=int(times[window]),
         )
 
     def recurring(self, level: bytes) -> Floats:

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Callable, Collection
 from dataclasses import dataclass, replace
+from functools import cached_property
 from math import ceil
 from pathlib import Path
 from tempfile import TemporaryDirectory
@@ -58,6 +59,8 @@ class PeakRun:
     copies: int = 1
     delay: int = 0
     """The nanoseconds by which each new pod starts later."""
+    sharers: Collection[str] = ()
+    """The workloads at whose common peak the whole cluster runs."""
 
     @classmethod
     def of_workloads(cls, window: Plan, lending: Lending, workloads: Collection[str]) -> PeakRun:
@@ -83,8 +86,9 @@ class PeakRun:
         lent = self.lending.lent(loaded)
         return with_late_pods(lent, self.delay) if self.delay else lent
 
+    @cached_property
     def plan(self) -> Plan:
-        """Return the plan with its first seed. It may grow to as many as that of the window."""
+        """The plan with its first seed. It may grow to as many as that of the window."""
         window = self.window
         loaded = {name: self.side(side) for name, side in window.loaded.items()}
         return replace(
@@ -115,7 +119,7 @@ class PeakRunner:
 
     def compared(self, run: PeakRun) -> ComparisonReport:
         """Return the comparison. One seed is enough unless it shows harm, which further ones have to confirm."""
-        plan = run.plan()
+        plan = run.plan
         runner = Runner(self._root(run), plan.load, self.stop)
         executor = self.executor
         if run.workloads or len(plan.first.objects) < _FEW_OBJECTS:
@@ -151,7 +155,7 @@ class PeakRunner:
         """Return a comparison whose fixes have run under the load of the peak itself."""
         at_peak = replace(run, lending=run.lending.from_peak())
         with TemporaryDirectory(prefix="stowplan-") as folder:
-            runs = ShortRuns(at_peak.plan(), lambda: "", folder, self.stop, prepare=at_peak.side)
+            runs = ShortRuns(at_peak.plan, lambda: "", folder, self.stop, prepare=at_peak.side)
             return with_tried_fixes(report, runs, self.progress)
 
     def _first_folder(self, run: PeakRun, candidate: str) -> str:

@@ -11,13 +11,13 @@ import numpy as np
 from stowplan_autoscaling.experiment.comparison import Ruling
 from stowplan_autoscaling.kernel import SECOND
 from stowplan_autoscaling.results.notes import Note, note
-from stowplan_autoscaling.results.usual_peak import day_and_time
+from stowplan_autoscaling.results.usual_peak import day_and_time, history_length
 from stowplan_autoscaling.spec.gaps import new_gap
 from stowplan_autoscaling.text.terms import Term
 from stowplan_scheduler.timestamps import format_time
 
 from .choosing import lower_maximum, lower_memory_limits
-from .levels import CLEARLY_MORE, DAY, HOUR, STEP, Levels, Peaks, unpacked
+from .levels import CLEARLY_MORE, DAY, HOUR, STEP, WEEK, Levels, Peaks, unpacked
 
 if TYPE_CHECKING:
     from stowplan_autoscaling.experiment.capacity.scaling import Scaling
@@ -64,22 +64,19 @@ class UnreplayedPeaks:
             peaks = limit.peaks
             is_unseen = peaks.is_above_window or peaks.window <= limit.value
             if not limit.is_replayed and peaks.usual > limit.value and is_unseen:
-                end = min((peaks.usual_at + DAY // 2) // HOUR * HOUR, self._levels.window_end)
-                yield new_gap(
-                    "peak-not-replayed",
-                    f"on {day_and_time(peaks.usual_at)}, {self._workload} {limit.exceeded_by(peaks.usual)}",
-                    remedy=f"replay that day from Prometheus, with {Term.END} {format_time(end * SECOND)} --no-peak",
-                    workloads=[self._workload],
-                )
+                clause = f"{self._workload} {limit.exceeded_by(peaks.usual)}"
+                yield unreplayed_gap(self._levels, peaks.usual_at, clause, [self._workload])
 
     def cautions(self) -> Iterator[Ruling]:
         """Yield a side effect for each new limit that only a single peak has passed."""
         own = self._levels.of(self._workload)
         # A workload that scales to zero may have had no pod at first, but in two weeks it had one on a weekday.
         is_new = np.isnan(unpacked(own.cpu)[: 3 * DAY // STEP]).all()
-        may_be_weekly = is_new or np.isnan(unpacked(own.replicas)[: DAY // STEP]).all()
+        is_unknown = np.isnan(unpacked(own.cpu if is_new else own.replicas))
+        lacks_other_week = self._levels.times[np.roll(is_unknown, WEEK // STEP)]
         for limit in self._limits:
             peaks = limit.peaks
+            may_be_weekly = peaks.highest_at in lacks_other_week
             if not peaks.recurring <= limit.value < peaks.highest or not (limit.is_memory or may_be_weekly):
                 continue
             title = f"on {day_and_time(peaks.highest_at)}, {self._workload} {limit.exceeded_by(peaks.highest)}"
@@ -102,12 +99,21 @@ class UnreplayedPeaks:
             )
 
 
+def unreplayed_gap(levels: Levels, at: int, clause: str, workloads: Iterable[str] = ()) -> Gap:
+    """Return the gap for a peak at the Unix time `at`, with the option that replays its day."""
+    end = min((at + DAY // 2) // HOUR * HOUR, levels.window_end)
+    remedy = f"replay that day from Prometheus, with {Term.END} {format_time(end * SECOND)} --no-peak"
+    return new_gap("peak-not-replayed", f"on {day_and_time(at)}, {clause}", remedy=remedy, workloads=workloads)
+
+
 def single_peak_notes(levels: Levels, workloads: Iterable[str], subject: str = "the workloads") -> Iterator[Note]:
     """Yield a note if some workloads together had a higher peak of CPU that came once, or has ended."""
     peaks = levels.peaks(levels.recorded_cpu(workloads))
     if _is_clearly_more(peaks.highest, peaks.recurring):
         used = f"on {day_and_time(peaks.highest_at)}, {subject} used {peaks.highest:,.1f} cores"
         usual = f"the usual peak is {peaks.recurring:,.1f}, so that load was not replayed"
+        if not levels.has_data[(np.searchsorted(levels.times, peaks.highest_at) + WEEK // STEP) % len(levels.times)]:
+            usual = f"that was not replayed, and {history_length(levels.hours)} of history cannot show if it is weekly"
         yield note("single-peak", used, usual, is_decisive=True)
 
 

@@ -38,7 +38,7 @@ from .manifests_answer import is_about_manifests, manifests_answer
 from .narrowing import narrowed
 from .next_step import Correction, next_step
 from .payback import payback_blocks
-from .peaks import replayed_sentences, week_sentence
+from .peaks import most_replicas_sentence, replayed_sentences, week_sentence
 from .predictions import failed_checks
 from .repeating import Asked, command_with_change
 from .side_effects import open_rulings
@@ -174,6 +174,7 @@ def _change_blocks(
     objections = [*harm, *_open_questions(report, verdict, subjects)]
     change, figures = change_blocks(report, details=details), _figures(report, subjects, details=details)
     figures.append(Paragraph(f"{replayed_sentences(report)} {week_sentence(report)}".strip(), is_apart=True))
+    change.append(Paragraph(most_replicas_sentence(report)))
     # Of several alternatives, the table is the answer.
     blocks: list[Block] = [*change, *objections, *figures] if len(subjects) == 1 else [*figures, *change, *objections]
     if len(subjects) == 1 and outcome_of(subjects[0]) is Outcome.CAUTION and (test := untested_setting(subjects[0])):

@@ -5,7 +5,7 @@ from __future__ import annotations
 from stowplan_autoscaling.experiment.amounts import counted, money
 from stowplan_autoscaling.experiment.comparison import ComparisonReport
 from stowplan_autoscaling.inputs.keys import Key
-from stowplan_autoscaling.results.usual_peak import day_and_time
+from stowplan_autoscaling.results.usual_peak import day_and_time, history_length
 
 from .predictions import in_words
 
@@ -37,3 +37,13 @@ def week_sentence(report: ComparisonReport) -> str:
     if report.is_estimate:
         amount = f"an estimated {amount}"
     return f"Over the last seven days, the cluster's nodes cost {amount} a month."
+
+
+def most_replicas_sentence(report: ComparisonReport) -> str:
+    """Return the highest recorded replicas of the workloads that never passed their lower maximum, or ""."""
+    peaks = [candidate.peak for candidate in report.candidates if candidate.peak and candidate.peak.most_replicas]
+    if not peaks:
+        return ""
+    counts = {name: count for peak in peaks for name, count in peak.most_replicas.items()}
+    clauses = [f"{Key.parse(name).path} had at most {counted(count, 'replica')}" for name, count in counts.items()]
+    return f"In the last {history_length(peaks[0].hours)}, {', and '.join(clauses[:2])}."

@@ -250,8 +250,11 @@ def _worst_harm(subject: Subject) -> tuple[str, list[str]]:
     """Return who lacks what, and the sentences on the other harmed workloads and on the saving."""
     report, name = subject.report, subject.candidate.name
     harms, checks = measured_harms(report, name), failed_checks(report, name)
+    how_often: tuple[str, ...] = ()
     if harms and (harms[0].workload or not checks):
         clause, first = prediction(report, harms[0]), harms[0].workload
+        if harms[0].check == "peak" and _fits(f"{Outcome.HARM.word}: {clause}."):
+            how_often = harms[0].why
     elif checks:
         clause, first = check_prediction(checks[0]), checks[0].workload
     elif "harm" in subject.candidate.drill_statuses:
@@ -261,7 +264,7 @@ def _worst_harm(subject: Subject) -> tuple[str, list[str]]:
     harmed = dict.fromkeys(harm.workload for harm in report.rulings_of(name, "harm"))
     others = [workload for workload in harmed if workload not in {"", first}]
     also = f"The change also harms {named(others)}." if others else ""
-    return clause, [also, _saving_despite_outages(subject)]
+    return clause, [*how_often, also, _saving_despite_outages(subject)]
 
 
 def _missing(subject: Subject) -> str:

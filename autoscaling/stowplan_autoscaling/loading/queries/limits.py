@@ -174,6 +174,11 @@ class _Edit(NamedTuple):
 
 def limit_gaps(baseline: LoadedSimulation, candidate: LoadedSimulation) -> Iterator[Gap]:
     """Yield a gap for each new size of a real workload that may do more harm, or less good, than a run shows."""
+    return (gap for _, gap in limit_gaps_by_container(baseline, candidate))
+
+
+def limit_gaps_by_container(baseline: LoadedSimulation, candidate: LoadedSimulation) -> Iterator[tuple[str, Gap]]:
+    """Yield those gaps, each with the container whose usage it rests on, or with "" if it rests on none."""
     spec = candidate.spec
     tasks = {str(each.target): each for each in spec.workloads.tasks if spec.recording and each.memory}
     recorded = {*tasks, *(str(entry.target) for entry in spec.demand if entry.usage is not None)}
@@ -182,17 +187,17 @@ def limit_gaps(baseline: LoadedSimulation, candidate: LoadedSimulation) -> Itera
     for new in (each for each in candidate.objects if each.described in before):
         name, old = new.described, before[new.described]
         if template_of(old) != template_of(new):
-            yield from read_gaps(old, new)
+            yield from (("", gap) for gap in read_gaps(old, new))
         if name not in recorded:
             continue
-        yield from _init_gaps(old, new)
+        yield from (("", gap) for gap in _init_gaps(old, new))
         for resource in ("cpu", "memory"):
             for edit in _edits(limits_of(old, resource, old_ranges), limits_of(new, resource, new_ranges)):
                 if name not in tasks:
-                    yield from _service_gaps(candidate, old, new, resource, edit)
+                    yield from ((edit.container, gap) for gap in _service_gaps(candidate, old, new, resource, edit))
                 # A CPU limit makes a Job take longer, which the run shows.
                 elif resource == "memory" and edit.limit < edit.today:
-                    yield from _job_gaps(tasks[name], edit)
+                    yield from ((edit.container, gap) for gap in _job_gaps(tasks[name], edit))
 
 
 def _service_gaps(loaded: LoadedSimulation, old: Manifest, new: Manifest, resource: str, edit: _Edit) -> Iterator[Gap]:
