@@ -3,9 +3,8 @@
 from __future__ import annotations
 
 import math
-from collections.abc import Collection, Iterator, Mapping, Sequence
+from collections.abc import Collection, Iterator, Sequence
 from contextlib import closing
-from dataclasses import replace
 from itertools import pairwise
 from typing import Any, Final, NamedTuple
 
@@ -41,9 +40,8 @@ from .gaps import (
     without_unknown_nodes,
 )
 from .judging import as_drain, judged
-from .peak import SAMPLE_SECONDS
 from .result import DRAIN, DrillResult, Fix
-from .runs import Outcome, Runs, Trial
+from .runs import Outcome, Runs
 from .settings import Settings
 from .targets import critical_nodes, exposed
 
@@ -115,11 +113,6 @@ class CandidateDrills:
             *wording.of_needs(needs, self._exposed),
         ]
 
-    def _trial(self, label: str, fault: Mapping[str, Any], until: str = "Settled") -> Trial:
-        # The fault comes with the first sample after the cluster has settled.
-        at = f"{(int(self._calm.reached) // SAMPLE_SECONDS + 1) * SAMPLE_SECONDS}s"
-        return replace(self._calm.trial, label=label, fault={"at": at, **fault}, until=until)
-
     def _judged(self, kind: str, target: str, nodes: Sequence[NodeShare], outcome: Outcome) -> DrillResult:
         is_drain = kind == "node" and self._settings.drains
         kind = "upgrade" if is_drain else kind
@@ -161,7 +154,7 @@ class CandidateDrills:
             )
             yield Drilled(0, DrillResult(kind=kind, status="not applicable", summary=why), None)
             return
-        trials = [self._trial(f"{kind} {target}".strip(), fault) for target, (_, fault) in targets.items()]
+        trials = [self._calm.with_fault(f"{kind} {target}".strip(), fault) for target, (_, fault) in targets.items()]
         with closing(self._runs.as_they_end(f"{self._name}: {kind}", trials)) as outcomes:
             for position, outcome in outcomes:
                 target = list(targets)[position]
@@ -197,7 +190,7 @@ class CandidateDrills:
 
     def _surge(self, factor: float, until: str) -> Outcome:
         fault = {"traffic": {"factor": f"{factor:g}", "ramp": format_duration(self._settings.ramp)}}
-        trial = self._trial(f"traffic x{factor:g}" + " full" * (until == "Settled"), fault, until)
+        trial = self._calm.with_fault(f"traffic x{factor:g}" + " full" * (until == "Settled"), fault, until)
         return self._runs.run(f"{self._name}: traffic x{factor:g}", [trial])[0]
 
     def _traffic(self) -> Drilled:
@@ -247,7 +240,7 @@ class CandidateDrills:
 
     def confirmed(self, drill: DrillResult, outcome: Outcome) -> tuple[Fix, ...]:
         """Run a drill again with its fixes, and return each with what that showed."""
-        return FixTrials(self._runs, self._focus, drill, outcome).tried_fixes()
+        return FixTrials(self._runs, self._focus, drill, outcome, self._nodes).tried_fixes()
 
 
 def _waits_for_new_nodes(kind: str, run: Recovery) -> bool:

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import dataclasses
+from collections import defaultdict
 from collections.abc import Collection, Sequence
 from typing import Final, NamedTuple
 
@@ -11,6 +12,7 @@ from msgspec.structs import replace
 from stowplan_autoscaling.inputs.errors import InputError
 from stowplan_autoscaling.results.findings.causes.traits import Trait
 from stowplan_autoscaling.results.findings.wording import has_trait
+from stowplan_autoscaling.results.report import NodeShare, Recovery, WorkloadHarm
 from stowplan_autoscaling.spec.errors import some_of
 
 from . import wording
@@ -19,7 +21,8 @@ from .focus import Focus
 from .gaps import without_owned_pods
 from .judging import as_drain, judged
 from .result import DRAIN, DrillResult, Fix, worsened
-from .runs import Outcome, Runs
+from .runs import Outcome, Runs, Trial
+from .targets import pods_by_target, targets_after_fix
 
 _ROUNDS: Final = 3
 
@@ -34,12 +37,13 @@ class _Attempt(NamedTuple):
 
 @dataclasses.dataclass(frozen=True)
 class FixTrials:
-    """The runs that try the fixes of one drill. `outcome` is its run without them."""
+    """The runs that try the fixes of one drill. `outcome` is its run without them, which began on `nodes`."""
 
     runs: Runs
     focus: Focus
     drill: DrillResult
     outcome: Outcome
+    nodes: Sequence[NodeShare]
 
     def tried_fixes(self) -> tuple[Fix, ...]:
         """Return the drill's fixes, each with what its run showed."""
@@ -86,15 +90,18 @@ class FixTrials:
         for _ in range(_ROUNDS):
             trial = dataclasses.replace(self.outcome.trial, changes=[fix.change for fix in fixes], until="Settled")
             try:
-                [run] = self.runs.run(f"{drill.candidate}: {drill.title} with fixes", [trial])
+                recoveries = self._run(trial, _objects(fixes))
             except InputError as error:
                 refusal = InputError("", error.object, error.field, error.message)
                 return _Attempt(fixes, None, f"it could not be run: {refusal}")
-            if short := set(run.recovery.short_before) - set(self.outcome.recovery.short_before):
+            if not recoveries:
+                return _Attempt(fixes, None, "with it, none of these pods is ready before any fault")
+            short = {name for recovery in recoveries for name in recovery.short_before}
+            if short := short.difference(self.outcome.recovery.short_before):
                 names = some_of(sorted(short), 2)
                 return _Attempt(fixes, None, f"it leaves {names} short of replicas before any fault")
             loaded = self.runs.load(trial)
-            recovery, _ = without_owned_pods(loaded, self.focus.recovery(run.recovery))
+            recovery, _ = without_owned_pods(loaded, self.focus.recovery(_worst_of(recoveries)))
             result = judged(drill.judged_as, drill.target, recovery, ())
             if drill.kind == DRAIN:
                 result = as_drain(result)
@@ -109,6 +116,27 @@ class FixTrials:
                 break
             fixes = [*fixes, *more]
         return failure
+
+    def _run(self, trial: Trial, repaired: Collection[str]) -> list[Recovery]:
+        """Run a trial with fixes. Those can move pods, so a zone or a node is lost where the pods then are."""
+        drill = self.drill
+        what = f"{drill.candidate}: {drill.title} with fixes"
+        if drill.kind not in {"zone", "node"}:
+            return [run.recovery for run in self.runs.run(what, [trial])]
+        [calm] = self.runs.run(what, [dataclasses.replace(trial, label=f"before {trial.label}", fault=None)])
+        lost = pods_by_target(drill.kind, self.nodes)[drill.target]
+        pods = pods_by_target(drill.kind, calm.recovery.nodes)
+        tested = {*repaired, *drill.workloads}
+        recoveries = []
+        for target in targets_after_fix(tested, drill.target, lost, pods):
+            fault = {"zoneLost": {"zone": target}} if drill.kind == "zone" else {"nodeLost": {"names": [target]}}
+            label = trial.label if target == drill.target else f"{trial.label} as {target}"
+            [run] = self.runs.run(what, [calm.with_fault(label, fault)])
+            # The first run spared these pods, so their loss says nothing about the fixes.
+            bystanders = set(pods[target] - lost) - tested
+            harms = tuple(harm for harm in run.recovery.harms if harm.workload not in bystanders)
+            recoveries.append(replace(run.recovery, harms=harms))
+        return recoveries
 
     def _has_worked(self, repaired: Collection[str], result: DrillResult) -> bool:
         """Return whether the repaired objects are unharmed in a run, and no other fares worse for the fixes."""
@@ -131,6 +159,19 @@ class FixTrials:
             effect = "is better" if remaining else "passes"
             why_not = f'the drill "{self.drill.title}" {effect} with it, but {self.drill.gaps[0].reason}'
         return [replace(fix, confirmed=not why_not, why_not=why_not, remaining=remaining) for fix in attempt.fixes]
+
+
+def _worst_of(recoveries: Sequence[Recovery]) -> Recovery:
+    """Return the run that ended worst, with each workload's worst harm in any of the runs."""
+    by_workload: dict[str, list[WorkloadHarm]] = defaultdict(list)
+    for recovery in recoveries:
+        for harm in recovery.harms:
+            by_workload[harm.workload].append(harm)
+    harms = [
+        max(own, key=lambda harm: (harm.down_seconds, harm.lost_seconds, harm.missing)) for own in by_workload.values()
+    ]
+    worst = max(recoveries, key=lambda recovery: (recovery.end == "cut", recovery.end != "recovered"))
+    return replace(worst, harms=tuple(harms))
 
 
 def _objects(fixes: Sequence[Fix]) -> set[str]:

@@ -30,6 +30,7 @@ from stowplan_autoscaling.spec.simulation import SimulationSpec
 from stowplan_autoscaling.tuning.document import relocated
 
 from .forks import CAN_FORK, Forks
+from .peak import SAMPLE_SECONDS
 
 if TYPE_CHECKING:
     from stowplan_scheduler.framework.handle import PluginFactory
@@ -117,6 +118,11 @@ class Outcome(NamedTuple):
     recovery: Recovery
     folder: str
     reached: float
+
+    def with_fault(self, label: str, fault: Mapping[str, Any], until: str = "Settled") -> Trial:
+        """Return this trial with a fault, which comes with the first sample after the cluster has settled."""
+        at = f"{(int(self.reached) // SAMPLE_SECONDS + 1) * SAMPLE_SECONDS}s"
+        return replace(self.trial, label=label, fault={"at": at, **fault}, until=until)
 
 
 @dataclass(slots=True, kw_only=True)
@@ -220,8 +226,9 @@ class Runs:
         is_worth_sending = count > 1 and len(start.loaded.objects) >= _SMALL
         if executor is not None and is_worth_sending and not (CAN_FORK and isinstance(executor, LocalExecutor)):
             return executor
-        # A cluster with fixes gets one fault only.
-        if not CAN_FORK or trial.changes or self._lacks_memory:
+        # A cluster with fixes gets one fault only, unless it has run without a fault first.
+        has_one_run = trial.changes and trial.fault and start.settled is None
+        if not CAN_FORK or has_one_run or self._lacks_memory:
             return InProcess()
         if start.settled is None:
             settled = SettledDrill(start.loaded, self.stop)

@@ -1,9 +1,9 @@
-"""Chooses the nodes that the node drill loses."""
+"""Choose the nodes and zones that drills lose."""
 
 from __future__ import annotations
 
-from collections import Counter
-from collections.abc import Callable, Mapping, Sequence
+from collections import Counter, defaultdict
+from collections.abc import Callable, Collection, Mapping, Sequence
 from typing import TYPE_CHECKING, Final
 
 from stowplan_autoscaling.inputs.keys import Key
@@ -53,6 +53,37 @@ def critical_nodes(nodes: Sequence[NodeShare], loaded: LoadedSimulation) -> list
     doubtful = max(used, key=lambda node: _majorities(node, totals, loaded.needs))
     if doubtful not in chosen and _majorities(doubtful, totals, loaded.needs):
         chosen.append(doubtful)
+    return chosen
+
+
+def pods_by_target(kind: str, nodes: Sequence[NodeShare]) -> dict[str, Counter[str]]:
+    """Return the serving pods of each workload, by zone for the zone drill and else by node."""
+    pods: dict[str, Counter[str]] = defaultdict(Counter)
+    for node in nodes:
+        if target := node.zone if kind == "zone" else node.node:
+            pods[target].update(node.pods)
+    return dict(pods)
+
+
+def targets_after_fix(
+    workloads: Collection[str], target: str, lost: Counter[str], pods: Mapping[str, Counter[str]]
+) -> list[str]:
+    """Return the few targets whose loss hits all these workloads, given where the `pods` are with a fix.
+
+    Without the fix, `target` had the pods `lost`. A workload with fewer pods there now is hit where it has the most.
+    """
+    untested: list[list[str]] = []
+    for name in sorted(workloads):
+        if target in pods and pods[target][name] >= lost[name]:
+            untested.append([target])
+        elif most := max((counts[name] for counts in pods.values()), default=0):
+            untested.append([place for place, counts in pods.items() if counts[name] == most])
+    chosen = []
+    while untested:
+        hits = Counter(place for places in untested for place in places)
+        _, _, best = max((count, place == target, place) for place, count in hits.items())
+        chosen.append(best)
+        untested = [places for places in untested if best not in places]
     return chosen
 
 

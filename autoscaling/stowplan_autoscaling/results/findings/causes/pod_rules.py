@@ -21,9 +21,11 @@ from stowplan_autoscaling.edits.remedy import (
 )
 from stowplan_autoscaling.loading.dumps.rebuilding import replicas_of
 from stowplan_autoscaling.loading.manifests import Manifest
-from stowplan_autoscaling.loading.owners import at, entries
+from stowplan_autoscaling.loading.owners import at, entries, template_of
+from stowplan_autoscaling.loading.workloads.pool_use import pod_of
 from stowplan_autoscaling.supply.pools import HOSTNAME_LABEL
 from stowplan_scheduler.names import ZONE_LABEL
+from stowplan_scheduler.selectors import LabelQuery
 
 from .cause import Cause, Fix
 from .constraint import Constraint
@@ -31,6 +33,7 @@ from .room import ADD_NODE, GROW_GROUP, old_pod_first
 from .traits import Trait
 
 _MORE_SKEW: Final = 2
+_MIN_DOMAINS: Final = 2
 _REQUIRED: Final = "requiredDuringSchedulingIgnoredDuringExecution"
 _PREFERRED: Final = "preferredDuringSchedulingIgnoredDuringExecution"
 
@@ -74,11 +77,14 @@ def _without_unknown_topology(problem: Problem, pod: Object) -> Values:
 
 def _own_labels(problem: Problem, workload: Manifest) -> Values:
     selector = as_value(selector_of(workload, problem.origins))
-    rules = entries(at(workload.value, "spec", "template", "spec"), "topologySpreadConstraints")
+    neighbours = (found for found in problem.origins.loaded.objects if found.namespace == workload.namespace)
+    labels = [at(template, "metadata", "labels") for template in map(template_of, neighbours) if template]
+    constraints = pod_of({}, at(template_of(workload), "spec")).spec.topology_spread_constraints
     return {
         f"spec.template.spec.topologySpreadConstraints[{index}].labelSelector": selector
-        for index, rule in enumerate(rules)
-        if rule.get("topologyKey") == problem.evidence["key"]
+        for index, rule in enumerate(constraints)
+        if rule.topology_key == problem.evidence["key"]
+        or not any(map(LabelQuery.of(rule.label_selector).matches, labels))
     }
 
 
@@ -123,6 +129,25 @@ def selector_of(workload: Manifest, origins: Origins) -> Object:
     return at(workload.value, "spec", "selector") or at(origins.template_holder(workload).value, "spec", "selector")
 
 
+def _needs_min_domains(topology: str, origins: Origins, when_unsatisfiable: str) -> bool:
+    """Return whether Karpenter must launch nodes for a spread. kube-scheduler counts only domains that have a node."""
+    loaded = origins.loaded
+    if when_unsatisfiable != "DoNotSchedule" or loaded.spec.supply.karpenter is None:
+        return False
+    zones = {offer.zone for pool in loaded.pools for machine in pool.types for offer in machine.offers}
+    return topology != ZONE_LABEL or len(zones) >= _MIN_DOMAINS
+
+
+def min_domains_advice(topology: str, origins: Origins, when_unsatisfiable: str = "DoNotSchedule") -> str:
+    """Return the sentences to append to the advice of a spread that gets minDomains, or an empty text."""
+    if not _needs_min_domains(topology, origins, when_unsatisfiable):
+        return ""
+    advice = f". Set minDomains: {_MIN_DOMAINS}, so that Karpenter keeps a second"
+    if topology == ZONE_LABEL:
+        return f"{advice} zone. A hard spread can keep a replacement Pending while a zone is down"
+    return f"{advice} node"
+
+
 def spread(workload: Manifest, topology: str, origins: Origins, when_unsatisfiable: str = "DoNotSchedule") -> Setting:
     """Return the setting that spreads a workload's replicas evenly. Constraints on other topologies stay.
 
@@ -136,6 +161,8 @@ def spread(workload: Manifest, topology: str, origins: Origins, when_unsatisfiab
         "nodeTaintsPolicy": "Honor",
         "labelSelector": selector_of(workload, origins),
     }
+    if _needs_min_domains(topology, origins, when_unsatisfiable):
+        rule["minDomains"] = _MIN_DOMAINS
     if label := traits_of(workload.kind).revision_label:
         rule["matchLabelKeys"] = [label]
     constraints = entries(at(holder.value, "spec", "template", "spec"), "topologySpreadConstraints")
@@ -148,6 +175,7 @@ def _spread_first(topology: str, problem: Problem) -> Remedy:
     for workload in problem.objects[:1]:
         if traits_of(workload.kind).rolls_out and not at(workload.value, "spec").get("volumeClaimTemplates"):
             text = f"add a topologySpreadConstraint on {topology} to {workload.described}"
+            text += min_domains_advice(topology, problem.origins)
             return Remedy(settings=[spread(workload, topology, problem.origins)], text=text, spreads_over=topology)
     return Remedy()
 

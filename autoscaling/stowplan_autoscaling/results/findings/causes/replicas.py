@@ -26,7 +26,7 @@ from stowplan_scheduler.names import ZONE_LABEL
 from . import faults, needs, resources, room
 from .autoscalers import RAISE_MAXIMUM, bounds_of
 from .cause import Cause, Fix, Next
-from .pod_rules import selector_of, spread
+from .pod_rules import min_domains_advice, selector_of, spread
 from .traits import Trait
 
 _BUDGET: Final = "a PodDisruptionBudget of maxUnavailable: 1"
@@ -69,6 +69,7 @@ def _protect(problem: Problem) -> Remedy:
         text += f" with maxSkew: 1, {problem.when_unsatisfiable}, nodeTaintsPolicy: Honor"
         if any(traits_of(workload.kind).revision_label for workload in problem.objects):
             text += " and the revision in matchLabelKeys"
+        text += min_domains_advice(topology, origins, problem.when_unsatisfiable)
     return Remedy(settings=[*counts, *spreads], added=budgets, text=text)
 
 
@@ -296,6 +297,9 @@ FAILED_REQUESTS: Final = {
     "cold-start": Cause(
         "they arrived before its first pod was serving",
         Next("if this was the start of the run, set spec.settle"),
+    ),
+    "scaled-to-zero": Cause(
+        "they arrived while it was scaled to zero", "keep at least one replica if it has load at those times"
     ),
     "no-readiness-probe": Cause("pods were Ready and got traffic before they could answer", "add a readiness probe"),
     "oom": resources.OOM,
