@@ -176,4 +176,6 @@ def _of_harms(kind: str, harms: Sequence[WorkloadHarm]) -> Iterator[Finding]:
         down, pods = some[0].down_seconds, sum(each.missing + each.killed for each in some)
         names, cost = [each.workload for each in some], FindingCost(outage_seconds=down)
         why: dict[str, float | str] = {"detail": "", **some[0].reason} if rule else {"detail": some[0].detail}
+        if cause == "pool-limit":
+            why |= some[0].reason
         yield finding(code, names, cost, cause=cause, pods=pods, seconds=down, **why)

@@ -7,6 +7,7 @@ without a readiness probe: such a pod is Ready before it can serve.
 from __future__ import annotations
 
 from collections import Counter, defaultdict
+from math import inf
 from typing import TYPE_CHECKING, Any, Final
 
 from stowplan_autoscaling.cosim.observers.pods import (
@@ -68,6 +69,8 @@ class Availability:
         self.cold_starts: dict[str, list[Outage]] = defaultdict(list)
         self.ready_too_early: dict[str, list[tuple[float, float]]] = defaultdict(list)
         """By workload, these are the sorted, disjoint times in which a pod was Ready but did not answer yet."""
+        self.at_zero: dict[str, list[tuple[float, float]]] = defaultdict(list)
+        """By workload, the times in which it was scaled to zero. One that still lasts ends at infinity."""
         self._clues.on_oom_kill = self._killed
         book.listeners.append(self._pod_changed)
         faults.listen(self._node_heard)
@@ -204,6 +207,7 @@ class Availability:
         seconds, outage = self._world.seconds, self._open.get(workload)
         peers = self._needs.get(workload.name, ONE_POD).peers
         self._redundancy.check(workload.name, peers, self._needed(workload), seconds)
+        self._track_zero(workload)
         is_down = self.is_down(workload)
         if is_down and outage is None:
             outage = Outage(begin=seconds, replicas=self.wanted(workload) or 0, is_cold_start=life is None)
@@ -216,6 +220,14 @@ class Availability:
             outage.end = seconds
             if life is not None and life.bound is not None and seconds - outage.begin >= STUCK:
                 self._blame(outage, life, was_pending=self._world.since_start(life.bound) - outage.begin >= STUCK / 2)
+
+    def _track_zero(self, workload: Workload) -> None:
+        times = self.at_zero[workload.name]
+        was_at_zero = bool(times) and times[-1][1] == inf
+        if workload.replicas == 0 and not was_at_zero:
+            times.append((self._world.seconds, inf))
+        elif workload.replicas != 0 and was_at_zero:
+            times[-1] = times[-1][0], self._world.seconds
 
     # ---- causes ------------------------------------------------------------------------------
 

@@ -108,6 +108,14 @@ class Launches:
                 return Cap("pool-limit", pool=pool.name, bound=f"{bound} of NodePool {pool.name}")
         return None
 
+    def are_below_limits(self, pod: Pod) -> bool:
+        """Return whether each pool that suits the pod may add a node for it."""
+        return all(
+            self._may_grow(pod, pool) and not self.exceeded_total([machine], self.totals)
+            for pool in self.pools
+            for machine in islice(self.types_for(pod, pool), 1)
+        )
+
     def _may_grow(self, pod: Pod, pool: Pool) -> bool:
         return any(is_within_limits(pool, [*self.machines(pool), machine]) for machine in self.types_for(pod, pool))
 

@@ -130,6 +130,10 @@ class Placement:
             return replace(failing, also=reason_clause(present.evidence))
         if not is_real:
             return self.launches.limit(pod, is_reached=False) or present
+        has_groups = self.assembly.world.spec.supply.cluster_autoscaler is not None
+        if has_groups and isinstance(refusal, Cap) and self.launches.are_below_limits(pod):
+            # The group at its maximum is one that the pod cannot use.
+            refusal = Constraint("no-node", said=refusal.said)
         if refusal and present and reason_has(present.rule, Trait.HOLDS_ON_NEW_NODES):
             if refusal.rule == "no-node" or not self.launches.takes(pod, self._what_if):
                 return present
@@ -237,13 +241,15 @@ def refusal_of(assembly: Assembly, pod: ClusterPod) -> Constraint | None:
         return Constraint("min-values")
     # Any pool at its limit is reported, even if the one that suits the pod has room and fails to launch nodes.
     has_failing_pool = bool(refusal.stops & (Stop.BACKOFF | Stop.UNHEALTHY))
-    if Stop.LIMIT in refusal.stops and (not has_failing_pool or Launches(assembly).limit(pod, is_reached=False)):
+    sold_out = world.recorder.clues.out_of_stock
+    # Once the small types are sold out, Karpenter says that all the others exceed the limits.
+    is_limited = Stop.LIMIT in refusal.stops and not (sold_out and Launches(assembly).are_below_limits(pod))
+    if is_limited and (not has_failing_pool or Launches(assembly).limit(pod, is_reached=False)):
         return Cap("pool-limit", said=refusal.message)
     sliced = {name for pool in world.simulation.pools for amounts in pool.assumed_amounts.values() for name in amounts}
     limited = {name for container in pod.spec.containers for name in container.resources.limits or ()}
     if Stop.NO_TYPE in refusal.stops and sliced & limited:
         return Constraint("gpu-slices")
-    sold_out = world.recorder.clues.out_of_stock
     if sold_out is not None and (Stop.BACKOFF in refusal.stops or world.seconds - sold_out.seconds <= _SOLD_OUT):
         if sold_out.pool in world.simulation.failing_pools:
             return Launches(assembly).fault_of([sold_out.pool])

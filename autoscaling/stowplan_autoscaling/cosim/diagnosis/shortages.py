@@ -90,9 +90,13 @@ class Shortages:
         if shortage_has(cause, Trait.REFUSED):
             return self._now().why_refused(name)
         pending = next((life for life in lives if life.state == PENDING), None)
-        if pending is None or not shortage_has(cause, Trait.HAS_RULE):
+        if pending is None:
             return {}
         pod = assembly.server.get("Pod", pending.key)
+        if cause == "pool-limit" and (limit := self._now().launches.limit(pod, is_reached=True)):
+            return {"pool": limit.pool}
+        if not shortage_has(cause, Trait.HAS_RULE):
+            return {}
         left = [node for name, node in assembly.server.all("Node").items() if assembly.faults.is_alive(name)]
         if pinned := pinning(pod, left):
             return pinned.evidence

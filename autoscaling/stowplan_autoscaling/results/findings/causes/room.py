@@ -148,11 +148,11 @@ def _copy(node: Manifest, name: str) -> Object:
 
 
 def _higher_limits(factor: int, problem: Problem) -> Remedy:
-    """Multiply the limits of the pool that binds. A drill does not know which one does, and takes all."""
+    """Multiply the limits of the pool that binds. A drill that does not know which one does takes all."""
     origins, binding = problem.origins, Constraint.of(problem.evidence).pool
     settings, specs = [], {}
     for pool in origins.loaded.pools:
-        if pool.name != binding and not problem.drill:
+        if pool.name != binding and (binding or not problem.drill):
             continue
         manifest = origins.objects.get(pool.origin)
         if manifest is not None and (limits := at(manifest.value, "spec", "limits")):
