@@ -25,6 +25,7 @@ from stowplan_scheduler.timestamps import format_time, parse_time
 from .autoscalers.pod_autoscalers import KIND as HPA
 from .autoscalers.pod_autoscalers import stored_hpa
 from .grown_load import scale_for_grown_load
+from .installing import scale_into_bounds
 from .restarts import restarted_pods
 
 if TYPE_CHECKING:
@@ -62,6 +63,8 @@ def create_objects(world: World, *, after_settling: bool = False) -> None:
             world.server.create(manifest.kind, obj)
         except ApiError as failure:
             world.event("FailedCreate", manifest.described, str(failure), kind="Warning")
+    if world.spec.has_manifests_alone and not after_settling:
+        scale_into_bounds(world)
     if world.spec.recording is not None and not after_settling:
         scale_for_grown_load(world)
 
@@ -107,6 +110,14 @@ def add_initial_nodes(simulation: LoadedSimulation, provider: Provider) -> None:
 def scaled_objects(world: World) -> list[ScaledObject]:
     """Return the KEDA ScaledObjects of the simulation."""
     return [scaled_object_of(manifest) for manifest in world.simulation.of("ScaledObject")]
+
+
+def needs_resource_metrics(simulation: LoadedSimulation) -> bool:
+    """Return whether an autoscaler may ask metrics-server. Cron triggers never do."""
+    triggers = [
+        trigger for scaler in simulation.of("ScaledObject") for trigger in scaled_object_of(scaler).spec.triggers
+    ]
+    return bool(simulation.of(HPA)) or any(trigger.type != "cron" for trigger in triggers)
 
 
 def scaled_resources(world: World) -> list[str]:

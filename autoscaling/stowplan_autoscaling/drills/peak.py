@@ -17,6 +17,7 @@ from stowplan_autoscaling.loading.demand.loads import Clock, load_of
 from stowplan_autoscaling.loading.dumps.rebuilding import replicas_of
 from stowplan_autoscaling.loading.manifests import Files, Manifest
 from stowplan_autoscaling.loading.owners import at, put, target_of
+from stowplan_autoscaling.loading.queries.cron_triggers import WEEK, WEEKLY_PERIODS
 from stowplan_autoscaling.loading.queries.job_groups import runs_by_group
 from stowplan_autoscaling.spec.demand import Demand, Series
 from stowplan_autoscaling.spec.merging import merged
@@ -117,6 +118,11 @@ def held(
         "nodePools": [{**pool, "changes": []} for pool in spec.get("nodePools", ())],
         "recording": {**spec.get("recording", {}), "file": ""},
     }
+    if loaded.spec.has_manifests_alone and loaded.spec.duration == WEEK:
+        # A drill is short, and depends on how soon autoscalers react.
+        for (*parents, field), period in WEEKLY_PERIODS.items():
+            if at(spec, *parents).get(field) == period:
+                spec = merged(spec, put({}, (*parents, field), None))
     if "notice" not in spec["provider"]["spot"] and (notice := _spot_notice(loaded)):
         spec = put(spec, ("provider", "spot", "notice"), f"{notice}s")
     if len(loaded.of("Node")) > _MANY_NODES and "attempt" not in at(spec, "controllers", "scheduler"):

@@ -68,5 +68,9 @@ class Origins:
 
     @cached_property
     def _scalers(self) -> dict[str, Manifest]:
-        running = self.loaded.of("HorizontalPodAutoscaler", "ScaledObject")
+        kinds = "HorizontalPodAutoscaler", "ScaledObject"
+        if self.loaded.spec.has_manifests_alone:
+            # One that the run leaves out for lack of its metric would still undo an edit of spec.replicas.
+            return {target_of(scaler): scaler for scaler in self.loaded.written if scaler.kind in kinds}
+        running = self.loaded.of(*kinds)
         return {target_of(written): written for scaler in running if (written := self.written(scaler.described))}

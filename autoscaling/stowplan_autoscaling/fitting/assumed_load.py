@@ -2,22 +2,32 @@
 
 from __future__ import annotations
 
+from collections.abc import Sequence
 from typing import TYPE_CHECKING, Any
 
-from stowplan_autoscaling.loading.owners import at, entries, template_of
+from stowplan_autoscaling.loading.manifests import is_dumped
+from stowplan_autoscaling.loading.owners import at, entries, template_in, template_of
 from stowplan_autoscaling.loading.preparing.observed import Observed, _request
 from stowplan_autoscaling.loading.queries.cpu_targets import CpuTarget, cpu_targets
 from stowplan_scheduler.quantity import NANOS, parse_quantity
+
+from .snapshot import Object
 
 if TYPE_CHECKING:
     from stowplan_autoscaling.loading.load import LoadedSimulation
 
 
+def are_manifests_alone(objects: Sequence[Object]) -> bool:
+    """Return whether there are written workloads, and neither a node nor a dumped workload."""
+    if any(value["kind"] == "Node" for value in objects):
+        return False
+    workloads = [value for value in objects if template_in(value)]
+    return bool(workloads) and not any(map(is_dumped, workloads))
+
+
 def manifests_spec(loaded: LoadedSimulation) -> dict[str, Any]:
     """Return the spec's fields for written workloads and pools, or nothing if there is a node or a dumped workload."""
-    if loaded.of("Node") or any(manifest.dumped and template_of(manifest) for manifest in loaded.objects):
-        return {}
-    if not any(map(template_of, loaded.objects)):
+    if not are_manifests_alone([{**found.value, "kind": found.kind} for found in loaded.objects]):
         return {}
     measured = {str(entry.target) for entry in loaded.spec.demand}
     loads = [load for load in map(_load_at, cpu_targets(loaded.objects)) if load.per_pod["cpu"]]

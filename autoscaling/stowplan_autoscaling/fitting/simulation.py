@@ -44,7 +44,7 @@ from stowplan_autoscaling.spec.values import parse_duration
 from stowplan_autoscaling.supply.pools import INSTANCE_TYPE_LABEL
 from stowplan_autoscaling.text.terms import simulation_terms
 
-from .assumed_load import manifests_spec
+from .assumed_load import are_manifests_alone, manifests_spec
 from .autoscalers import add_metrics, fit_scalers
 from .cluster_version import cluster_version
 from .descriptions import Descriptions, with_descriptions
@@ -78,7 +78,7 @@ from .survey.last_usage import with_last_usage
 from .survey.other_schedulers import with_other_schedulers
 from .survey.symptoms import dump_of
 from .timeline.clock import PRESENT_LOAD_SECONDS as PRESENT_LOAD_SECONDS  # noqa: PLC0414 - programs import it from here
-from .timeline.clock import clock_spec
+from .timeline.clock import clock_spec, cron_clock_spec
 from .timeline.edits import edits, todays_replicas
 from .timeline.lifecycles import deleted_workloads, rollouts, scalings, with_sharp_edges
 from .timeline.rewind import no_longer_rebuilt, pinned_nodes, rewound
@@ -254,7 +254,12 @@ def fit(
         survey[POOL_SIZES_FILE] = msgspec.json.encode(pool_sizes(snapshot()))
         survey |= _surveyed(objects, history, snapshot(), settings, dump, symptoms)
     if history is None or settings.keeps_load:
-        fitted = _finished(spec | _of_present_load(objects, change, snapshot()), objects, None, out)
+        present = spec | _of_present_load(objects, change, snapshot())
+        if snapshot().spec.has_manifests_alone:
+            clock = cron_clock_spec(snapshot(), change.objects if change else [])
+            # A sync period that the user gave stays.
+            present = merged(merged(present, clock), {"controllers": spec.get("controllers", {})})
+        fitted = _finished(present, objects, None, out)
     else:
         # Only these inputs reach the fit, so that no other difference between two questions can make it stale.
         added, shared = _added_workloads(objects, change), _without_question(settings)
@@ -309,6 +314,8 @@ def snapshot_spec(
         **_controllers_spec(objects, out),
         **(price_specs(history, running, out) if history and settings.prices is None else {}),
     }
+    if history is None and are_manifests_alone(objects):
+        spec["recording"] = {"manifestsAlone": True}
     if pool := editable_pool(objects):
         out.add(POOL_FILE, pool)
     if version := cluster_version(objects):

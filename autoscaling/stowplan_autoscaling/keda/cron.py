@@ -11,6 +11,7 @@ from stowplan_autoscaling.cluster.controllers.cron_job.schedule import Schedule,
 from stowplan_autoscaling.inputs.collect import MAX_PODS
 from stowplan_autoscaling.inputs.errors import FieldError, shown
 
+_NEVER: Final = 2**63 - 1
 _IN_NAMES: Final = str.maketrans({" ": "", "*": "x", "/": "Sl", "?": "Qm", ",": "Cm"})
 
 
@@ -27,6 +28,10 @@ class Window:
         start, end = self.start.next(now), self.end.next(now)
         # A schedule that never fires is Go's zero time, which is before all others.
         return self.replicas if start is not None and (end is None or end <= start) else 0
+
+    def next_change(self, now: int) -> int:
+        """Return the first time after `now` at which the value may change."""
+        return min(self.start.next(now) or _NEVER, self.end.next(now) or _NEVER)
 
 
 def label_of(metadata: Mapping[str, str]) -> str:

@@ -80,6 +80,8 @@ class Keda:
         self._watched: dict[str, _Watched] = {}
         self._due: list[tuple[int, int, _Watched]] = []
         self._sequence = 0
+        self.skips_idle_polls = False
+        """Set this only if nothing but autoscalers scales the targets, since a poll would undo that."""
         self.polls = 0
         """How many polls were made."""
 
@@ -172,8 +174,22 @@ class Keda:
         """Do the polls that are due."""
         while (due := self.next_event()) is not None and due <= now:
             when, _, watched = heapq.heappop(self._due)
-            self._plan(watched, when + watched.scaled_object.polling_interval * SECOND)
+            interval = watched.scaled_object.polling_interval * SECOND
+            idle_polls = (self._steady_until(watched, when) - when - 1) // interval if self.skips_idle_polls else 0
+            self._plan(watched, when + max(idle_polls, 1) * interval)
             self._poll(watched, when)
+
+    def _steady_until(self, watched: _Watched, now: int) -> int:
+        """Return until when polls of cron triggers would change nothing, or `now` if that is not known."""
+        outside = [trigger for trigger in watched.triggers if isinstance(trigger, ExternalTrigger)]
+        windows = [trigger.window for trigger in outside if trigger.window]
+        if not windows or len(windows) < len(outside):
+            return now
+        spec = watched.scaled_object.spec
+        may_go_idle = not spec.min_replica_count or spec.idle_replica_count is not None
+        if may_go_idle and self._replicas(watched.scaled_object) and not any(window.value(now) for window in windows):
+            return now
+        return min(window.next_change(now) for window in windows)
 
     def _poll(self, watched: _Watched, now: int) -> None:
         self.polls += 1

@@ -285,6 +285,12 @@ class Manifests:
             yield f"{sum(self._ignored.values())} objects of other kinds ignored: {listed}"
 
 
+def is_dumped(value: Mapping[str, Any]) -> bool:
+    """Return whether an object was read from a cluster."""
+    meta = value.get("metadata")
+    return isinstance(meta, dict) and bool(meta.get("uid") or (meta.get("resourceVersion") and value.get("status")))
+
+
 def _is_hook(value: dict[str, Any]) -> bool:
     meta = value.get("metadata")
     return isinstance(meta, dict) and not meta.get("uid") and is_idle_hook(meta.get("annotations"))
@@ -322,7 +328,7 @@ def _manifest(value: dict[str, Any], kind: str, version: str, where: str, namesp
         raise InputError(where, kind, "metadata.name", "must be set")
     if namespace:
         namespace = meta.get("namespace") or namespace
-    dumped = bool(meta.get("uid") or (meta.get("resourceVersion") and value.get("status")))
+    dumped = is_dumped(value)
     name = meta["name"]
     return Manifest(
         kind=kind, api_version=version, namespace=namespace, name=name, value=value, place=where, dumped=dumped

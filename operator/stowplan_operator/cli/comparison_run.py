@@ -17,6 +17,7 @@ import click
 from stowplan_autoscaling.inputs.errors import InputError
 from stowplan_autoscaling.text.blocks import Listing
 from stowplan_autoscaling.text.clauses import sentence
+from stowplan_autoscaling.text.kubectl import UNKNOWN_CONTEXT
 from stowplan_autoscaling.text.one_line import one_line
 from stowplan_operator.planning.driver import answered
 from stowplan_operator.planning.question import Listener, Question
@@ -419,8 +420,8 @@ def _listed(report: ComparisonReport, showing: Showing) -> set[str]:
 
 
 def _plan_options(showing: Showing) -> Sequence[str]:
-    """Return the options that a suggested `stowplan plan` repeats."""
-    options = showing.commands.source_options("plan") if showing.commands else []
+    """Return the options that a suggested `stowplan plan` repeats. Without any, it would read the current context."""
+    options = showing.commands.source_options("plan") if showing.commands else UNKNOWN_CONTEXT
     return [*options, "--quick"] if showing.is_quick else options
 
 
@@ -456,7 +457,8 @@ def _show(report: ComparisonReport, showing: Showing, root: str, page: str) -> N
     elif showing.output == "markdown":
         from stowplan_autoscaling.text.markdown import markdown
 
-        click.echo(markdown(answer_of(report)).encode(), nl=False)
+        options = () if showing.commands else UNKNOWN_CONTEXT
+        click.echo(markdown(answer_of(report, options=options)).encode(), nl=False)
     else:
         print_document(report, showing.output)
 

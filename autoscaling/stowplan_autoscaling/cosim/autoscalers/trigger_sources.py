@@ -15,6 +15,7 @@ from .queue_gauges import queue_state
 if TYPE_CHECKING:
     from stowplan_autoscaling.cosim.load.engine import LoadEngine
     from stowplan_autoscaling.cosim.world import World
+    from stowplan_autoscaling.keda.cron import Window
 
     from .metrics_engine import MetricsEngine
 
@@ -26,11 +27,17 @@ class TriggerSources:
         self._loads = loads
         self._metrics = metrics
         self._partitions = partitions_of(world.spec)
+        self._cron: dict[Window, tuple[TriggerReading, int]] = {}
+        """The last reading of a cron trigger and the time until which it holds."""
 
     def read(self, trigger: ExternalTrigger, now: int) -> tuple[TriggerReading, int | None]:
         """Return a trigger's reading and the time it was measured. The time is None if there is no measurement."""
         if trigger.window is not None:
-            return TriggerReading(trigger.window.value(now)), now
+            reading, until = self._cron.get(trigger.window, (None, 0))
+            if reading is None or now >= until:
+                reading = TriggerReading(trigger.window.value(now))
+                self._cron[trigger.window] = reading, trigger.window.next_change(now)
+            return reading, now
         through = trigger.type == "prometheus"
         source = self._metrics.externals[trigger.source_among(self._metrics.externals)]
         try:

@@ -10,6 +10,7 @@ from typing import TYPE_CHECKING, Final
 
 from msgspec.structs import replace
 
+from stowplan_autoscaling.cosim.observers.pods import DONE
 from stowplan_autoscaling.loading.pools.failing_pools import held_pools
 from stowplan_autoscaling.loading.workloads.pool_use import problem_of
 from stowplan_autoscaling.results.findings import finding
@@ -93,6 +94,23 @@ class NodeChoices:
                 type=instance_type,
                 workloads=some_of(workloads, 2),
                 **(self._runner_up(pool, purchases.sample) or {"others": some_of(sorted(purchases.others))}),
+            )
+
+    def running_nodes(self) -> Iterator[Finding]:
+        """Yield the nodes that manifests alone end up on, by pool and type. Others were launched and then replaced."""
+        assembly = self._assembly
+        if assembly.provider is None or not assembly.world.spec.has_manifests_alone:
+            return
+        groups: dict[tuple[str, str], set[str]] = defaultdict(set)
+        for name, machine in assembly.provider.machines.items():
+            if assembly.server.find("Node", name) is not None:
+                groups[machine.pool.name, machine.type.name].add(name)
+        for (pool, instance_type), nodes in sorted(groups.items()):
+            lives = (life for life in assembly.book.lives.values() if life.node in nodes and life.state != DONE)
+            workloads = [name for name, _ in Counter(map(owner_name, lives)).most_common()]
+            objects = [f"NodePool {pool}", *workloads]
+            yield finding(
+                "nodes-running", objects, nodes=len(nodes), type=instance_type, workloads=some_of(workloads, 2)
             )
 
     def _runner_up(self, chosen: str, pods: Sequence[Pod]) -> dict[str, str]:

@@ -25,16 +25,9 @@ def is_about_manifests(report: ComparisonReport) -> bool:
 def manifests_answer(report: ComparisonReport, options: Sequence[str], patches: Patches, *, with_costs: bool) -> Answer:
     """Return the answer. `options` name the manifests, and each suggested command repeats them."""
     (current,) = report.candidates
-    cost = money(current.metrics[parts.MONTHLY].median, report.currency)
-    if report.is_estimate:
-        cost = f"an estimated {cost}"
-    nodes = counted(round(current.metrics["nodes.mean"].median), "node")
     lacks_pods = any(has_trait(found, Trait.LACKS_NODE | Trait.REFUSED) for found in current.findings)
-    subject = "Some pods of these manifests would not run. The others" if lacks_pods else "These manifests"
-    headline = f"{subject} would cost {cost} a month, on {nodes}."
-    if not current.metrics["nodes.peak"].median:
-        headline = "No node would be launched for these manifests, so none of their pods would run."
-    launches = [f"{found.title}." for found in current.explanations if found.code == "node-chosen"]
+    nodes = [f"{found.title}." for found in current.explanations if found.code == "nodes-running"]
+    nodes_title = "Simulated nodes, at the busiest time" if _has_note(report, "cron-triggers") else "Simulated nodes"
     cards = [
         finding_card(found, edit_command(found, options, patches), seeds=len(report.seeds))
         for found in current.findings
@@ -43,15 +36,46 @@ def manifests_answer(report: ComparisonReport, options: Sequence[str], patches: 
     gaps = parts.coverage_lines(report.coverage) if report.coverage and report.coverage.gaps else []
     blocks: list[Block] = [
         parts.incomplete(report),
-        Paragraph(headline, "headline"),
+        Paragraph(_headline(report, lacks_pods=lacks_pods), "headline"),
         FindingList(cards, most=CARDS),
-        Listing("Simulated nodes", launches, most=5),
+        Listing(nodes_title, nodes, most=5),
         *(cost_tables.blocks_of(report) if with_costs else ()),
         Listing("Not certain", [*(note.sentences for note in doubts), *gaps]),
         Listing("Further assumptions", [note.sentences for note in report.notes if note not in doubts], is_folded=True),
         Listing("Warnings", parts.warnings(report), is_folded=True),
     ]
-    if options and not lacks_pods and any(note.code == "assumed-load" for note in report.notes):
-        command = shlex.join(["stowplan", "plan", *options, "--set", "load=3x"])
-        blocks.append(Paragraph("Next: find the first limit under more load.", is_apart=True, command=command))
-    return Answer(report.name, blocks)
+    return Answer(report.name, [*blocks, _next_step(report, options, lacks_pods=lacks_pods)])
+
+
+def _has_note(report: ComparisonReport, code: str) -> bool:
+    return any(note.code == code for note in report.notes)
+
+
+def _headline(report: ComparisonReport, *, lacks_pods: bool) -> str:
+    (current,) = report.candidates
+    if not current.metrics["nodes.peak"].median:
+        return "No node would be launched for these manifests, so none of their pods would run."
+    cost = money(current.metrics[parts.MONTHLY].median, report.currency)
+    if report.is_estimate:
+        cost = f"an estimated {cost}"
+    mean = current.metrics["nodes.mean"].median
+    running = sum(int(found.evidence["nodes"]) for found in current.explanations if found.code == "nodes-running")
+    nodes = counted(round(mean), "node")
+    if _has_note(report, "cron-triggers"):
+        nodes = f"{mean:.1f} nodes on average over their cron schedule"
+    elif running and running != round(mean):
+        nodes = f"{mean:.1f} nodes on average"
+    subject = "Some pods of these manifests would not run. The others" if lacks_pods else "These manifests"
+    headline = f"{subject} would cost {cost} a month as a new installation, on {nodes}."
+    return f"{headline} Some pods may be missing from that." if _has_note(report, "missing-pods") else headline
+
+
+def _next_step(report: ComparisonReport, options: Sequence[str], *, lacks_pods: bool) -> Paragraph:
+    if lacks_pods:
+        step, words = "fix what keeps those pods from running, and plan again", ["plan", *options]
+    elif _has_note(report, "assumed-load"):
+        step, words = "find the first limit under more load", ["plan", *options, "--set", "load=3x"]
+    else:
+        step = "see what a lost node, a lost zone or an upgrade would do"
+        words = ["drill", *(option for option in options if option != "--quick")]
+    return Paragraph(f"Next: {step}.", is_apart=True, command=shlex.join(["stowplan", *words]))

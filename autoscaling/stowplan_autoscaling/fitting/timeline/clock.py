@@ -3,13 +3,25 @@
 from __future__ import annotations
 
 from collections.abc import Sequence
-from typing import Final
+from typing import TYPE_CHECKING, Any, Final
 
 from stowplan_autoscaling.fitting.output import duration, timestamp
 from stowplan_autoscaling.fitting.snapshot import Object, key_of
+from stowplan_autoscaling.kernel import SECOND
 from stowplan_autoscaling.loading.dumps.taken_at import taken_at
-from stowplan_autoscaling.loading.owners import at
+from stowplan_autoscaling.loading.owners import at, put
+from stowplan_autoscaling.loading.queries.cron_triggers import (
+    HOUR,
+    WEEK,
+    WEEKLY_PERIODS,
+    busiest_time,
+    cron_scalers,
+    period_of,
+)
 from stowplan_autoscaling.loading.workloads.schedules import schedules_of
+
+if TYPE_CHECKING:
+    from stowplan_autoscaling.loading.load import LoadedSimulation
 
 PRESENT_LOAD_SECONDS: Final = 3600
 """A run without history has constant load and lasts this long, unless the change involves a schedule."""
@@ -29,3 +41,23 @@ def clock_spec(objects: Sequence[Object], changed: Sequence[Object]) -> dict[str
     spec = {"duration": duration(_DAY if has_schedule else PRESENT_LOAD_SECONDS)}
     taken = taken_at(objects)
     return spec | ({"start": timestamp(taken // 10**9)} if taken else {})
+
+
+def cron_clock_spec(loaded: LoadedSimulation, changed: Sequence[Object]) -> dict[str, Any]:
+    """Return the fields for manifests with cron triggers: one period, up to a week, that begins at its busiest time."""
+    scalers = list(cron_scalers(loaded.objects))
+    values = [cron.scaler.value for cron in scalers]
+    values += [value for value in changed if value["kind"] == "ScaledObject" and any(schedules_of(value))]
+    if not values:
+        return {}
+    period = min(max(map(period_of, values)), WEEK)
+    start = busiest_time(scalers, loaded.spec.start, loaded.spec.start + period)
+    spec: dict[str, Any] = {"start": timestamp(start // SECOND)}
+    if period > HOUR:
+        spec |= {"duration": duration(period // SECOND), "sampling": {"period": "1m", "fullPeriod": "5m"}}
+    if period == WEEK:
+        # At ten minutes, a single sample would make a starting pod count as stuck.
+        spec["sampling"] = {"period": "9m", "fullPeriod": "3h"}
+        for path, value in WEEKLY_PERIODS.items():
+            spec = put(spec, path, value)
+    return spec

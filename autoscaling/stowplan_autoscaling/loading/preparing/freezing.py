@@ -167,7 +167,9 @@ class Freezer:
                 advice = "to try its settings, write a Simulation with a worker demand for it"
             elif is_real_cluster and isinstance(error, MissingMetricError):
                 problem = f"the metric of {error.field} has no history"
-            elif is_real_cluster and live is None and _scales_custom_resource(scaler):
+            elif (
+                is_real_cluster and (live is None or self._spec.has_manifests_alone) and _scales_custom_resource(scaler)
+            ):
                 problem = f"only its operator knows how {name} is scaled"
                 advice = "try this autoscaler on a test cluster"
             elif not scaler.dumped or (is_changed and live is not None and self._works(live)):
@@ -192,6 +194,17 @@ class Freezer:
         can_grow = target is not None and target.kind in REPLICATED and isinstance(least, int)
         if can_grow and target is not None and 0 < replicas_of(target) < int(least or 0) <= MAX_PODS:
             self._owners.objects[name] = changed(target, ("spec", "replicas"), least)
+        if self._spec.has_manifests_alone and scaler.kind == "ScaledObject" and target is not None:
+            self._keep_cron_triggers(scaler, replicas_of(self._owners.objects[name]))
+
+    def _keep_cron_triggers(self, scaler: Manifest, replicas: int) -> None:
+        """Let the cron triggers of a frozen ScaledObject still scale its workload above these replicas."""
+        spec = at(scaler.value, "spec")
+        triggers = [trigger for trigger in entries(spec, "triggers") if trigger.get("type") == "cron"]
+        if triggers and not at(spec, "advanced", "scalingModifiers"):
+            kept = {field: value for field, value in spec.items() if field not in {"fallback", "idleReplicaCount"}}
+            kept |= {"triggers": triggers, "minReplicaCount": min(replicas, spec.get("maxReplicaCount") or replicas)}
+            self._owners.objects[scaler.described] = changed(scaler, ("spec",), kept)
 
     def _problem(self, scaler: Manifest) -> str:
         """Why the autoscaler's target has to keep its replicas; "" if it does not. Raises InputError."""
@@ -202,6 +215,9 @@ class Freezer:
         resources = measured_resources(scaler, self._spec, self._known)
         if name in self._frozen:
             return "its target is frozen"
+        has_given_load = name in self._known.driven and name not in self._spec.assumed_load
+        if self._spec.has_manifests_alone and resources == {"memory"} and not has_given_load:
+            return f"manifests do not show how much memory {name} uses"
         if name in self._observed:
             resources -= self._observed[name].per_pod.keys()
         elif name in self._known.driven or not (target and target.dumped):

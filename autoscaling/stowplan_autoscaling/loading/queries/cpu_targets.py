@@ -30,7 +30,7 @@ def cpu_targets(objects: Sequence[Manifest]) -> Iterator[CpuTarget]:
     """Yield each CPU target among checked objects, unless its workload is scaled to zero."""
     by_name = {manifest.described: manifest for manifest in objects}
     for scaler in objects:
-        hpa = _hpa_of(scaler)
+        hpa = effective_hpa(scaler)
         workload = None if hpa is None else by_name.get(target_of(scaler))
         if hpa is None or workload is None or not replicas_of(workload):
             continue
@@ -43,7 +43,8 @@ def cpu_targets(objects: Sequence[Manifest]) -> Iterator[CpuTarget]:
                 yield CpuTarget(workload, source.target, container, minimum, replicas)
 
 
-def _hpa_of(manifest: Manifest) -> HorizontalPodAutoscaler | None:
+def effective_hpa(manifest: Manifest) -> HorizontalPodAutoscaler | None:
+    """Return an HPA with its defaults, or the HPA that KEDA makes for a ScaledObject, or None."""
     if manifest.kind == "HorizontalPodAutoscaler":
         return default_hpa(autoscaler_of(manifest))
     if manifest.kind == "ScaledObject" and not (scaled := scaled_object_of(manifest)).is_paused:

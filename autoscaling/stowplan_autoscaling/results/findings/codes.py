@@ -529,5 +529,9 @@ CODES: Final[Mapping[str, Code]] = {
         title="{object} got {nodes:node} of type {type}{workloads: for %}",
         causes=nodes.CHOICES,
     ),
+    "nodes-running": Code(
+        when="This explanation lists the nodes at the end of a run of manifests alone.",
+        title="{object} has {nodes:node} of type {type}{workloads: for %}",
+    ),
     **symptoms.CODES,
 }

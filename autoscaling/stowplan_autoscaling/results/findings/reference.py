@@ -38,7 +38,8 @@ Where none applies, the finding has no action. One marked "not tried" is an edit
 `fix` and not in `action`. Any other action is a `Next`, which changes nothing in the cluster.
 A "tried edit" is chosen among several by [asking the scheduler](rules/fixes.md#how-an-edit-is-chosen).
 
-`explanations`, of a run and of each candidate, has the same fields. Its codes are `replicas-held` and `node-chosen`.
+`explanations`, of a run and of each candidate, has the same fields.
+Its codes are `replicas-held`, `node-chosen` and `nodes-running`.
 """
 
 
