@@ -21,6 +21,7 @@ from stowplan_autoscaling.results.findings.templates import named
 from stowplan_autoscaling.results.findings.wording import as_predicted, has_trait, kept_because
 from stowplan_autoscaling.text.blocks import Answer, Block, FindingCard, FindingList, Listing, Paragraph
 from stowplan_autoscaling.text.clauses import sentence
+from stowplan_autoscaling.text.kubectl import UNKNOWN_CONTEXT
 
 from . import cost_tables, parts
 from .changes import change_blocks
@@ -34,7 +35,7 @@ from .growth import first_limits, growth_verdict, limit_blocks
 from .harm_cards import CommandOf, gap_card, harm_cards, of_candidates
 from .jobs import job_table
 from .labels import labels_of, with_group_names, with_labels
-from .manifests_answer import is_about_manifests, manifests_answer
+from .manifests_answer import is_about_manifests, manifests_answer, of_new_installations
 from .narrowing import narrowed
 from .next_step import Correction, next_step
 from .payback import payback_blocks
@@ -101,6 +102,9 @@ def answer_of(
             ),
             report.node_groups,
         )
+    if parts.has_manifests_alone(report) and tuple(options) in {(), UNKNOWN_CONTEXT}:
+        options = "--snapshot", "MANIFESTS"
+        asked = asked and replace(asked, options=options)
     if is_about_manifests(report):
         return manifests_answer(narrowed(report), options, patches or {}, with_costs=with_costs)
     labels = labels_of(report)
@@ -108,6 +112,8 @@ def answer_of(
     if asked is not None:
         asked = replace(asked, patches={labels.get(name, name): written for name, written in asked.patches.items()})
     verdict = growth_verdict(report) or verdict_of(report)
+    if parts.has_manifests_alone(report):
+        verdict = of_new_installations(verdict)
     blocks: list[Block] = [parts.incomplete(report), *verdict.paragraphs]
     told: list[Finding] = []
     lines = _LINES

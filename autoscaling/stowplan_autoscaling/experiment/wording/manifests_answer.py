@@ -14,6 +14,7 @@ from stowplan_autoscaling.text.blocks import Answer, Block, FindingList, Listing
 from . import cost_tables, parts
 from .finding_cards import Patches, edit_command, finding_card
 from .finding_order import CARDS
+from .verdict import Verdict
 
 
 def is_about_manifests(report: ComparisonReport) -> bool:
@@ -45,6 +46,17 @@ def manifests_answer(report: ComparisonReport, options: Sequence[str], patches: 
         Listing("Warnings", parts.warnings(report), is_folded=True),
     ]
     return Answer(report.name, [*blocks, _next_step(report, options, lacks_pods=lacks_pods)])
+
+
+def of_new_installations(verdict: Verdict) -> Verdict:
+    """Return the verdict on a change of manifests. If its headline has no room for the cost too, that follows it."""
+    scope = "This compares new installations."
+    headline, rest = (paragraph.text for paragraph in verdict.paragraphs)
+    extended = verdict._replace(sentences=[headline, scope, rest])
+    if extended.paragraphs[0].text != headline:
+        return extended
+    first, *others = verdict.sentences
+    return verdict._replace(sentences=[first, scope, *others])
 
 
 def _has_note(report: ComparisonReport, code: str) -> bool:

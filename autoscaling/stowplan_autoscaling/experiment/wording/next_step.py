@@ -222,6 +222,9 @@ def _how_to_apply(subject: Subject, diff: Sequence[ObjectChange], asked: Asked, 
     report, name = subject.report, subject.candidate.name
     patches = asked.patches.get(name)
     start = "if you accept all effects above, apply" if outcome_of(subject) is Outcome.CAUTION else "apply"
+    if parts.has_manifests_alone(report):
+        edit = f"the patches in {patches.folder}" if patches and not asked.files else "the change"
+        return f"{start} {edit} to your manifests. If they already run in a cluster, plan it there first", ""
     notes = (note for note in report.notes if name in note.candidates or not note.candidates)
     if patches is not None and any(note.code == "owner" for note in notes):
         return f"{start} the values in {patches.folder} through the owner that is named above", ""

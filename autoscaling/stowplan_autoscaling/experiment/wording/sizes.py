@@ -82,6 +82,8 @@ def _simulated(report: ComparisonReport, candidates: Sequence[CandidateReport]) 
     time = "at the present load" if report.backtest is None else f"mean of the recorded {in_words(report.duration)}"
     if any(note.code == "assumed-load" for note in report.notes):
         time = "at the assumed load"
+    if any(note.code == "cron-triggers" for note in report.notes):
+        time = "mean over the cron schedule"
     has_transition = any(candidate.transition and candidate.transition.seconds for candidate in candidates)
     return f"Simulated, {time}, once the nodes have settled" if has_transition else f"Simulated, {time}"
 
