@@ -22,6 +22,7 @@ from stowplan_autoscaling.kernel import SECOND
 from stowplan_autoscaling.loading.load import LoadedSimulation, load_simulation, read_document
 from stowplan_autoscaling.loading.manifests import Files
 from stowplan_autoscaling.loading.owners import owner_of, put
+from stowplan_autoscaling.loading.pools.estimation import estimated_from
 from stowplan_autoscaling.results.notes import Note, note
 from stowplan_autoscaling.spec.errors import near, some_of
 from stowplan_autoscaling.spec.gaps import new_gap
@@ -268,6 +269,8 @@ class Rehearsal:
             *self._notes,
             *(own for name in self._judged for found in self._found(name) for own in found.drills.notes()),
         ]
+        if first.spec.recording is not None and (basis := estimated_from([first.estimation])):
+            notes.append(note("prices", f"prices are estimated from {basis}"))
         bearing = {gap.reason for drill in (*baseline, *drills) for gap in drill.gaps}
         notes += [note("gap", f"gap elsewhere: {gap.reason}") for gap in first.gaps if gap.reason not in bearing]
         report = DrillReport(

@@ -10,6 +10,8 @@ CostBasis = Literal["unknown", "releases", "requests", "control", "zero", "nodes
 CostRule = Literal[
     "",
     "effect-unknown",
+    "price-unknown",
+    "unsure-saving",
     "clear-releases",
     "unclear-releases",
     "small-change",
@@ -31,3 +33,6 @@ class CostChoice(ReportPart, frozen=True, kw_only=True):
     """The monthly rise in each seed. With the basis "zero", it is the measured one, which does not count."""
     gated_rise: float | None = None
     """The monthly rise that a cost gate reads in place of the difference, even if that is noise."""
+    reason: str = ""
+    """The clause that says why the rule "price-unknown" or "unsure-saving" states no amount."""
+    remedy: str = ""

@@ -10,6 +10,7 @@ from msgspec.structs import replace
 from stowplan_autoscaling.experiment.amounts import amount, counted, money, percent, share_of
 from stowplan_autoscaling.inputs.keys import Key
 from stowplan_autoscaling.loading.load import LoadedSimulation
+from stowplan_autoscaling.loading.pools.estimation import estimated_from
 from stowplan_autoscaling.results.review import StaticFinding
 from stowplan_autoscaling.spec.errors import some_of
 from stowplan_autoscaling.text.clauses import sentence
@@ -284,7 +285,9 @@ def usage_caveats(
         yield "A heap size that is set in an image, a file or envFrom cannot be seen: check each lower memory limit."
 
 
-def estimated_prices(lookback: Lookback | None) -> str:
+def estimated_prices(loaded: LoadedSimulation, lookback: Lookback | None) -> str:
     """Say how to replace estimated prices. Only a Simulation file has no lookback."""
     with simulation_terms(knows_fields=not lookback):
-        return f"Prices are estimates. Name your own with {Term.PRICES}."
+        basis = estimated_from([loaded.estimation])
+        start = f"Prices are estimated from {basis}" if basis else "Prices are estimates"
+        return f"{start}. Name your own with {Term.PRICES}."

@@ -119,6 +119,8 @@ def _containers(search: Search, confirmed: Confirmed, changes: Sequence[ChangeRe
 def _doubt_about_cost(search: Search, comparison: ComparisonReport) -> str:
     if comparison.coverage and (gaps := comparison.coverage.gaps_of(TUNED)):
         return gaps[0].reason
+    if reason := comparison.candidates[-1].cost_choice.reason:
+        return reason
     return search.doubt if has_autoscaler(search.trials.today) else unknown_autoscaler(search.trials.today)
 
 
@@ -277,11 +279,12 @@ def _caveats(search: Search, comparison: ComparisonReport) -> Iterator[str]:
         yield f"No request or limit repairs this: {brief_of(worst)}"
     if not _doubt_about_cost(search, comparison) and (spread := cost_range(comparison, TUNED)):
         yield spread
-    for premise in comparison.premises:
-        yield f"Assumed: {premise}"
+    for premise in comparison.notes:
+        if premise.is_decisive and premise.code != "prices":
+            yield f"Assumed: {premise.text}"
     ratios = _replica_ratios(search)
     yield from sentences.usage_caveats(search.trials.today, search.subjects, ratios, search.lookback, search.rules)
     if comparison.is_estimate:
-        yield sentences.estimated_prices(search.lookback)
+        yield sentences.estimated_prices(search.trials.today, search.lookback)
     if search.rules.trials is not None and search.tried >= search.rules.trials:
         yield "All trials were used. More of them may find more."

@@ -128,6 +128,8 @@ def _objections(report: ComparisonReport, limit: CostLimit) -> Iterator[CostObje
         if candidate.metrics and candidate.metrics.keys().isdisjoint(COSTS):
             is_simulated = not report.scope.is_whole_cluster and report.rulings_of(candidate.name, "harm")
             reason = "the whole cluster did not run" if is_simulated else "it is not evaluated"
+            if candidate.cost_choice.reason:
+                reason = f"{candidate.cost_choice.reason}: {candidate.cost_choice.remedy}"
             yield CostObjection(candidate=candidate.name, text=f"has a cost that is not known, because {reason}")
         for rise in candidate_outcome(Subject(report, candidate)).gated_rises:
             if objection := _objection(report, candidate.name, rise, limit):

@@ -9,6 +9,7 @@ from typing import Final
 from msgspec.structs import replace
 
 from stowplan_autoscaling.experiment import ComparisonReport, Executor, Failures, LocalExecutor, Plan
+from stowplan_autoscaling.experiment.aggregation.costs import without_cost
 from stowplan_autoscaling.experiment.executors.executor import Listener
 from stowplan_autoscaling.experiment.executors.runner import InProcess
 from stowplan_autoscaling.experiment.small_run.running import (
@@ -17,7 +18,6 @@ from stowplan_autoscaling.experiment.small_run.running import (
     SmallAnswer,
     small_run,
 )
-from stowplan_autoscaling.experiment.small_run.scope import without_cost
 from stowplan_autoscaling.kernel import MINUTE
 from stowplan_autoscaling.spec.gate_conditions import CostLimit
 

@@ -69,7 +69,7 @@ from stowplan_scheduler.timestamps import format_time
 
 from .allocation import allocation_of
 from .changed_curves import changed_curves
-from .costs import as_reported, costings_of, with_cost, with_share, without_restarts
+from .costs import as_reported, costings_of, with_cost, with_share, without_restarts, without_unknown_prices
 from .findings import explanations_of, findings_of
 from .reviewing import rehearsal_gaps, review_of, rulings_of, with_release_harms, with_rollouts
 from .settings import Settings, changes, effects_of, settings_of_all, settings_report
@@ -228,7 +228,7 @@ def report_of(
         rulings=tuple(ruling for each in decisions.values() for ruling in each.rulings),
         needs_more_seeds=any(each.needs_more_seeds for each in decisions.values()),
     )
-    report = with_idle_requests(with_idle_rise(unknown.withheld_from(report), whole))
+    report = with_idle_requests(with_idle_rise(unknown.withheld_from(without_unknown_prices(report)), whole))
     return plan.peak.stated_in(plan.small_run.stated_in(report) if plan.small_run else report)
 
 

@@ -9,13 +9,16 @@ from typing import TYPE_CHECKING
 from msgspec.structs import replace
 
 from stowplan_autoscaling.diff.restarts import eases_consolidation, edits_scale_down, restarts_between
-from stowplan_autoscaling.experiment.comparison import CandidateReport, Control, Difference
+from stowplan_autoscaling.experiment.comparison import CandidateReport, ComparisonReport, Control, Difference
 from stowplan_autoscaling.experiment.edit_effect import RunState, is_in
-from stowplan_autoscaling.experiment.judging.outcomes import BILLS
+from stowplan_autoscaling.experiment.judging.outcomes import BILLS, COSTS
 from stowplan_autoscaling.experiment.judging.statistics import band, quantile
 from stowplan_autoscaling.experiment.pricing.choice import Prices
 from stowplan_autoscaling.experiment.pricing.costing import OF_NODES, Costing, Evidence, choose_cost
+from stowplan_autoscaling.experiment.pricing.swaps import doubt_about_swaps
+from stowplan_autoscaling.results.cost_choice import CostChoice
 from stowplan_autoscaling.results.levels import rounded
+from stowplan_autoscaling.spec.option_terms import terms_of
 
 from .findings import findings_of
 from .transitions import settled_nodes
@@ -50,6 +53,9 @@ def costings_of(
             rehearsal=rehearsals.get(name),
         )
         before, after = plan.first, plan.loaded[name]
+        if plan.small_run is None:
+            with terms_of(before.simulation):
+                evidence = dataclasses.replace(evidence, price_doubt=doubt_about_swaps(before, after, evidence))
         if (controls := control_runs.get(name)) and (restarts := restarts_between(before, after)):
             paired = (controls[run.seed] for run in runs)
             control = [replace(run, values=run.values | {"nodes.settled": settled_nodes(run)}) for run in paired]
@@ -111,6 +117,34 @@ def with_cost(plan: Plan, candidate: CandidateReport, costing: Costing, cost: Di
         after_releases=costing.releases,
         control=_control(plan, candidate, costing) if costing.evidence.control else None,
     )
+
+
+def without_cost(report: ComparisonReport, names: Collection[str]) -> ComparisonReport:
+    """Return the report without the cost of some candidates, such as those that need the whole cluster for it."""
+
+    def withheld(candidate: CandidateReport) -> CandidateReport:
+        choice = candidate.cost_choice
+        return replace(
+            candidate,
+            metrics={metric: band for metric, band in candidate.metrics.items() if metric not in COSTS},
+            unknown_metrics=tuple(sorted({*candidate.unknown_metrics, *(candidate.metrics.keys() & COSTS)})),
+            allocation=None,
+            cost_choice=choice
+            if choice.rule == "price-unknown"
+            else CostChoice(basis="unknown", rule="effect-unknown"),
+        )
+
+    return replace(
+        report,
+        candidates=tuple(withheld(found) if found.name in names else found for found in report.candidates),
+        differences=tuple(row for row in report.differences if row.candidate not in names or row.metric not in COSTS),
+    )
+
+
+def without_unknown_prices(report: ComparisonReport) -> ComparisonReport:
+    """Return the report without the amounts of the candidates whose price is not known."""
+    names = {candidate.name for candidate in report.candidates if candidate.cost_choice.rule == "price-unknown"}
+    return without_cost(report, names) if names else report
 
 
 def _control(plan: Plan, candidate: CandidateReport, costing: Costing) -> Control:

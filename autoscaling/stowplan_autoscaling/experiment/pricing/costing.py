@@ -28,6 +28,16 @@ OF_NODES: Final = (*COSTS, "nodes.mean", "nodes.settled", "requested.cpu", "requ
 """The metrics that are read against the same side as the cost."""
 
 
+@dataclass(frozen=True, slots=True)
+class PriceDoubt:
+    """Why the prices cannot tell what a change costs, and what the user can do about it. Both are clauses."""
+
+    reason: str
+    remedy: str
+    unsure_saving: float | None = None
+    """If set, only a monthly saving up to this amount is in doubt. Otherwise, the cost is not known."""
+
+
 @dataclass(frozen=True, slots=True, kw_only=True)
 class Evidence:
     """All that is known about the cost of one candidate. The runs are as they were measured, and paired by seed."""
@@ -38,6 +48,7 @@ class Evidence:
     hours: float
     metric: str = _MONTHLY
     has_unknown_effect: bool = False
+    price_doubt: PriceDoubt | None = None
     adds_jobs: bool = False
     added_requests: float = 0.0
     """A share of the cluster's requests. It is worked out only if there is a control."""
@@ -78,7 +89,7 @@ class Costing:
                 if self.basis == "control":
                     sources |= dict.fromkeys(OF_NODES, control)
                 elif self.basis == "zero":
-                    sources |= dict.fromkeys(COSTS, changed)
+                    sources |= dict.fromkeys(COSTS, self.priced(changed))
                 known = control.values.keys() & baseline.values.keys()
                 return {name: run.values[name] for name, run in sources.items() if name in known}
         return {}
@@ -90,6 +101,8 @@ class Costing:
 
     def record(self, cost: Difference | None) -> CostChoice:
         """Return the record to store. `cost` is the monthly difference, once it is known whether that is noise."""
+        if self.rule in {"price-unknown", "unsure-saving"} and (doubt := self.evidence.price_doubt):
+            return CostChoice(basis=self.basis, rule=self.rule, reason=doubt.reason, remedy=doubt.remedy)
         if cost is None or self.basis == "unknown":
             return CostChoice(basis="unknown", rule=self.rule)
         evidence, gated = self.evidence, self.evidence.price.gated_rise
@@ -111,12 +124,16 @@ def choose_cost(evidence: Evidence) -> Costing:
     releases = _releases(evidence, by_requests)
     if evidence.has_unknown_effect:
         return Costing(evidence, "unknown", "effect-unknown", releases)
+    if evidence.price_doubt is not None and evidence.price_doubt.unsure_saving is None:
+        return Costing(evidence, "unknown", "price-unknown", releases, _same_costs(evidence))
     if releases is not None and releases.sets_cost:
         return Costing(evidence, "releases", "clear-releases", releases, _costs_by_releases(evidence, releases))
     if releases is not None and _replay_misleads(evidence, releases):
         return Costing(evidence, "releases", "unclear-releases", releases, _costs_by_releases(evidence, releases))
     if by_requests:
         return Costing(evidence, "requests", "small-change", releases, by_requests)
+    if _has_unsure_saving(evidence):
+        return Costing(evidence, "zero", "unsure-saving", releases, _same_costs(evidence))
     if not evidence.control:
         return Costing(evidence, "nodes", "measured", releases)
     if evidence.adds_jobs:
@@ -148,6 +165,21 @@ def _replay_misleads(evidence: Evidence, releases: AfterReleases) -> bool:
     if evidence.rehearsal is None or evidence.rehearsal.moves_jobs or not releases.is_whole_change:
         return False
     return releases.restarts_one_side or sum(_rises(evidence.untouched, evidence.changed, evidence.metric)) < 0
+
+
+def _has_unsure_saving(evidence: Evidence) -> bool:
+    """Return whether the change costs no more than either other side, and saves no more than is in doubt."""
+    doubt, rises = evidence.price_doubt, _rises(evidence.untouched, evidence.changed)
+    if doubt is None or doubt.unsure_saving is None or not rises:
+        return False
+    rise = median(rises)
+    if evidence.control:
+        rise = max(rise, median(_rises(evidence.control, evidence.changed)))
+    return -doubt.unsure_saving <= round(rise) <= 0
+
+
+def _same_costs(evidence: Evidence) -> dict[int, dict[str, float]]:
+    return {run.seed: _raised(run, dict.fromkeys(COSTS, 0.0)) for run in evidence.untouched}
 
 
 def _costs_by_requests(evidence: Evidence) -> dict[int, dict[str, float]]:

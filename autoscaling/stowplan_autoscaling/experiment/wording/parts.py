@@ -236,6 +236,13 @@ def _shown_metrics(report: ComparisonReport) -> list[MetricReport]:
     return [metrics[chosen[family]] for family in sorted(list(chosen)[:_COLUMNS], key=order.index)]
 
 
+def price_doubt(candidate: CandidateReport) -> str:
+    """Return the sentences on why the prices give no amount for a change, or "" if they give one."""
+    choice = candidate.cost_choice
+    start = "the cost is not known" if choice.basis == "unknown" else "the change in cost is uncertain"
+    return sentence(f"{start}, because {choice.reason}", choice.remedy) if choice.reason else ""
+
+
 def cost_title(report: ComparisonReport) -> str:
     """Return the title of a table's monthly costs, which says if they are estimates."""
     return f"{report.currency} a month{', estimated' if report.is_estimate else ''}"

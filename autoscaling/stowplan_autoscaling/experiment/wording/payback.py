@@ -107,6 +107,8 @@ def _obstacle(report: ComparisonReport, without: CandidateReport, cost: Differen
         return "its undo is not evaluated"
     if not report.seeds:
         return "its undo was not simulated"
+    if without.cost_choice.reason:
+        return without.cost_choice.reason
     if (effect := without.after_releases) is not None and effect.covers_change:
         if effect.obstacle:
             return why_unknown(effect)

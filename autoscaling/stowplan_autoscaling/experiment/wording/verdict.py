@@ -163,7 +163,8 @@ def _as_best(best: Subject, subjects: Sequence[Subject]) -> str:
     elif setting.endswith(f"={name}") and " " not in setting:
         name = setting
     cost = stated_change(best)
-    if cost < 0 and all(_shown_cost(best) <= _shown_cost(subject) for subject in subjects if not subject.has_gaps):
+    can_compare = cost < 0 and not any(subject.candidate.cost_choice.reason for subject in subjects)
+    if can_compare and all(_shown_cost(best) <= _shown_cost(subject) for subject in subjects if not subject.has_gaps):
         return f"{name}, which is cheapest"
     return f"{name}, the best alternative"
 
@@ -302,6 +303,8 @@ def _effect(subject: Subject) -> str:
     cost = subject.difference(parts.MONTHLY)
     rebuilt = report.review.rebuilt_of(candidate.name) if report.review else None
     later = sentence(later_cost(rebuilt)) if rebuilt and rebuilt.costs_more else ""
+    if candidate.cost_choice.reason:
+        return parts.price_doubt(candidate)
     releases = deciding_releases(candidate)
     stated = candidate_outcome(subject).cost
     if stated is not None and stated.monthly:

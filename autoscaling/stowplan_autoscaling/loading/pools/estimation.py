@@ -22,7 +22,7 @@ class Estimation:
     scaled: frozenset[str] = frozenset()
     """The types whose price is scaled to the stated prices."""
     for_pods: frozenset[str] = frozenset()
-    """The types that a NodePool got only because some pod fits none of its own families."""
+    """The types that a NodePool got for pods that fit none of its own families, and that other pods may use too."""
     currency: str = DEFAULT_CURRENCY
 
     def basis(self, instance_type: str) -> str:

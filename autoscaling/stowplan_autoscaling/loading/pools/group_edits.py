@@ -10,13 +10,12 @@ from itertools import zip_longest
 from typing import Any, Final
 
 from stowplan_autoscaling.ecosystem.clouds import service_of_group
-from stowplan_autoscaling.inputs.errors import FieldError, shown
+from stowplan_autoscaling.inputs.errors import FieldError, InputError
 from stowplan_autoscaling.loading.known import labels_of_node
 from stowplan_autoscaling.loading.manifests import Manifest
 from stowplan_autoscaling.loading.owners import at
 from stowplan_autoscaling.prices.generic import inferred
 from stowplan_autoscaling.spec.cluster import Taint
-from stowplan_autoscaling.spec.errors import near
 from stowplan_autoscaling.spec.group_edits import GroupEdit
 from stowplan_autoscaling.spec.node_pools import NodePool
 from stowplan_autoscaling.spec.simulation import SimulationSpec
@@ -24,7 +23,7 @@ from stowplan_autoscaling.supply.pools import SPOT, Pool
 from stowplan_autoscaling.text.terms import Term
 from stowplan_scheduler.names import ZONE_LABEL
 
-from .instance_types import InstanceTypes
+from .instance_types import InstanceTypes, unknown_type
 from .members import offering_of
 
 OUTDATED: Final = "stowplan.io/outdated"
@@ -50,15 +49,18 @@ def is_outdated(node: Manifest) -> bool:
 
 
 def assume_new_types(spec: SimulationSpec, types: InstanceTypes) -> None:
-    """Add the edits' instance types that no catalog has, from their names. Raises FieldError."""
+    """Add the edits' instance types that no catalog has, from their names. Raises FieldError, InputError."""
     for group, edit in spec.group_edits.groups.items() if spec.group_edits else ():
         name = edit.instance_type
         if not name or name in types:
             continue
         shape = inferred(name)
         if shape is None:
-            hint = near(name, types.names) or f"; name a catalog that has it with {Term.CATALOG}"
-            raise FieldError(f"NodePool {group}", f"instance type {shown(name)} is not known{hint}")
+            problem = unknown_type(name, types)
+            if spec.recording is None:
+                raise FieldError(f"NodePool {group}", problem)
+            # The user has not written this Simulation.
+            raise InputError(f"{Term.SET} nodegroup/{group}:instanceTypes={name}", "", "", problem)
         types.assume([shape])
 
 

@@ -26,7 +26,7 @@ from stowplan_autoscaling.prices.hardware import GPU_RESOURCES, KWOK_PREFIX, TYP
 from stowplan_autoscaling.prices.rates import family_of_type
 from stowplan_autoscaling.prices.reservations import CPU, DEFAULT_SETTINGS, MEMORY, MIB, PODS, SIGNALS, NodeSettings
 from stowplan_autoscaling.spec.cluster import Reservations
-from stowplan_autoscaling.spec.errors import some_of
+from stowplan_autoscaling.spec.errors import near, some_of
 from stowplan_autoscaling.spec.node_pools import InstanceType
 from stowplan_autoscaling.spec.simulation import SimulationSpec
 from stowplan_autoscaling.supply.pools import ARCH_LABEL, INSTANCE_TYPE_LABEL, ON_DEMAND, OS_LABEL, SPOT, MachineType
@@ -374,6 +374,13 @@ class InstanceTypes:
                 f"{self._spot_discount * 100:g}% on the on-demand price is assumed; give spot prices with "
                 f"{Term.PRICES}" + field_advice(", or set spec.provider.spot.discount")
             )
+
+
+def unknown_type(name: str, types: InstanceTypes) -> str:
+    """Return the message about an instance type whose shape no source has."""
+    family = family_of_type(name)
+    hint = near(name, sorted({*types.names, *(family.shapes if family else ())} - {name}))
+    return f"instance type {name} is not known: name a catalog that has it with {Term.CATALOG}{hint}"
 
 
 def region_of(spec: SimulationSpec, objects: Sequence[Manifest]) -> str:

@@ -55,14 +55,16 @@ class OpenPool:
         self, pods: Iterable[Pod], pool: Pool, machines: Callable[[Sequence[str]], tuple[MachineType, ...]]
     ) -> Pool:
         """Return the pool with more families for the pods that fit none of its types, such as the first GPU pod."""
-        tolerating = (pod for pod in pods if find_untolerated_taint(pool.taints, pod.spec.tolerations) is None)
+        tolerating = [pod for pod in pods if find_untolerated_taint(pool.taints, pod.spec.tolerations) is None]
         unfit = _unfit(tolerating, pool)
         for names in self._spare() if unfit else ():
             present = {machine.name for machine in pool.types}
             spare = replace(pool, types=machines([name for name in names if name not in present]))
             still_unfit = _unfit(unfit, spare)
             if len(still_unfit) < len(unfit):
-                self._types.for_pods.update(machine.name for machine in spare.types)
+                takers = len(tolerating) - len(_unfit(tolerating, spare))
+                if takers > len(unfit) - len(still_unfit):
+                    self._types.for_pods.update(machine.name for machine in spare.types)
                 pool = replace(pool, types=(*pool.types, *spare.types))
             unfit = still_unfit
             if not unfit:

@@ -13,14 +13,14 @@ from stowplan_autoscaling.loading.manifests import Manifest
 from stowplan_autoscaling.prices import generic
 from stowplan_autoscaling.prices.hardware import TYPE_PREFIXES, cloud_of
 from stowplan_autoscaling.prices.rates import cloud_rates
-from stowplan_autoscaling.spec.errors import near, some_of
+from stowplan_autoscaling.spec.errors import some_of
 from stowplan_autoscaling.supply.karpenter.labels import ARCH, INSTANCE_TYPE, OS, ZONE
 from stowplan_autoscaling.supply.karpenter.requirement import Requirement
 from stowplan_autoscaling.supply.karpenter.requirements import Requirements
 from stowplan_autoscaling.supply.pools import ON_DEMAND
 from stowplan_autoscaling.text.terms import Term
 
-from .instance_types import InstanceTypes, NodeClass
+from .instance_types import InstanceTypes, NodeClass, unknown_type
 from .open_pools import OpenPool
 
 ZONE_ID: Final = "topology.k8s.aws/zone-id"
@@ -137,8 +137,7 @@ def _why_none(
     if last and requirements[last - 1].key == INSTANCE_TYPE:
         wanted = list(_named([requirements[last - 1]]))
         if wanted and set(wanted).isdisjoint(names):
-            unknown = f"instance type {some_of(wanted)} is not known{near(wanted[0], sorted(set(names)))}"
-            return f"{unknown}; name a catalog that has it with {Term.CATALOG}"
+            return unknown_type(wanted[0], types)
     for named in (requirement for requirement in requirements if requirement.key == INSTANCE_TYPE):
         if known := sorted(set(_named([named])).intersection(names)):
             for other in requirements:

@@ -177,7 +177,7 @@ class _Reporter:
         replica_ratios = {name: self._replica_ratio(name) for name in self._changed}
         yield from sentences.usage_caveats(self._loaded, self._subjects, replica_ratios, search.lookback, search.rules)
         if self._saving and self._loaded.estimated_prices:
-            yield sentences.estimated_prices(search.lookback)
+            yield sentences.estimated_prices(self._loaded, search.lookback)
 
     def _side_effects(self, report: TuningReport) -> Iterator[str]:
         if self._may_remove_nodes and (single := self._moved_without_spare()):

@@ -1,0 +1,36 @@
+"""What `plan` says of another instance type when it is given no prices."""
+
+import pytest
+
+from support.commands import invoke
+from support.priced_clusters import EKS, GKE, grouped
+
+pytestmark = pytest.mark.slow
+
+SPOT = {"eks.amazonaws.com/capacityType": "SPOT", "karpenter.sh/capacity-type": "spot"}
+
+
+@pytest.mark.parametrize(
+    ("old", "new", "labels", "code", "words"),
+    [
+        ("t3a.xlarge", "m5d.xlarge", {}, 3, "(50%) more"),
+        ("m5.xlarge", "m5zn.xlarge", {}, 3, "not known, because there is no price for m5zn.xlarge: give your prices"),
+        ("m5zn.xlarge", "m5zn.2xlarge", {}, 3, "Costs an estimated"),
+        ("m5.xlarge", "m5a.xlarge", SPOT, 0, "uncertain, because spot prices do not follow"),
+        ("m5.xlarge", "m5d.xlarge", SPOT, 3, "(18%) more"),
+        ("n2-standard-4", "n4-standard-4", {}, 0, "uncertain, because N2 gets up to 20% off"),
+        ("n2-standard-4", "e2-standard-4", {}, 0, "Saves an estimated"),
+        ("m5.xlarge", "q7.xlarge", {}, 2, "error: --set nodegroup/main:instanceTypes=q7.xlarge"),
+    ],
+)
+def test_an_amount_is_stated_only_where_the_rates_support_it(tmp_path, old, new, labels, code, words):
+    cluster = grouped([("main", 2, 2, 2)], EKS if "." in old else GKE, flags=None).deployment("web", 2, cpu="500m")
+    for node in cluster.of("Node"):
+        node["metadata"]["labels"] |= {"node.kubernetes.io/instance-type": old, **labels}
+    cluster.write(tmp_path)
+    inputs = "--snapshot", tmp_path / "cluster.json", "--no-prometheus", "--results", tmp_path / "out"
+    change = f"--set=nodegroup/main:instanceTypes={new}", "--max-cost-increase=5%"
+    text = " ".join(invoke("plan", *inputs, *change, "--seeds=1", "-j1", "--no-report", code=code).output.split())
+    assert words in text
+    assert text.count("Prices are estimated from") == (code != 2)
+    assert "estimated prices:" not in text
