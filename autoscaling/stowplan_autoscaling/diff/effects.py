@@ -130,7 +130,7 @@ def _subject(names: Sequence[str]) -> str:
 def changes_between(before: LoadedSimulation, after: LoadedSimulation) -> Changes:
     """Return what `after` changes of `before`."""
     # A review of the manifests alone need not import the node autoscalers.
-    from stowplan_autoscaling.loading.admission.readmission import readmitted
+    from stowplan_autoscaling.loading.admission.readmission import readmitted, with_resized_sidecars
 
     from .loaded import records_between
 
@@ -149,6 +149,8 @@ def changes_between(before: LoadedSimulation, after: LoadedSimulation) -> Change
             _check_schedule(found, record.was, record.now, after.spec)
     if after.spec.recording is not None:
         for workload, old, new in readmitted(before.objects, after.objects):
+            _add_defaults(found, workload, old, new)
+        for workload, old, new in with_resized_sidecars(before.objects, after.objects, after.resized_sidecars):
             _add_defaults(found, workload, old, new)
     found.successors = dict(_successors(found, before.written, after.written))
     return found
@@ -191,8 +193,11 @@ def _add_field(found: Changes, record: ChangeRecord, running: RunningPods) -> No
 
 
 def _add_defaults(found: Changes, workload: str, old: PodSpec, new: PodSpec) -> None:
-    """Record the resources that a LimitRange changes in a workload's pods, as if its template had changed."""
-    for was, now in zip(old.containers, new.containers, strict=True):
+    """Record the resources that admission changes in a workload's pods, as if its template had changed."""
+    earlier = {container.name: container for container in (*old.init_containers, *old.containers)}
+    sidecars = [container for container in new.init_containers if container.restart_policy == "Always"]
+    for now in (*sidecars, *new.containers):
+        was = earlier.get(now.name, now)
         for resource, use in (("cpu", Use.CPU), ("memory", Use.MEMORY)):
             requests = [(container.resources.requests or {}).get(resource, 0) for container in (now, was)]
             limits = [(container.resources.limits or {}).get(resource) for container in (now, was)]

@@ -6,7 +6,7 @@ import re
 from dataclasses import replace
 from typing import TYPE_CHECKING, Final
 
-from stowplan_autoscaling.ecosystem.controllers import SWITCH_KEYS
+from stowplan_autoscaling.ecosystem.controllers import SIZE_ANNOTATIONS, SWITCH_KEYS
 from stowplan_autoscaling.inputs.shapes import WITHHELD, checksum
 from stowplan_autoscaling.loading.manifests import Manifest
 from stowplan_autoscaling.loading.owners import at, template_of
@@ -25,6 +25,9 @@ if TYPE_CHECKING:
 
 _OF_NAMESPACE: Final = re.compile(r"metadata\.(?P<part>labels|annotations)\.(?P<key>.+)")
 _OF_PODS: Final = re.compile(r"spec\.(jobTemplate\.spec\.|jobTargetRef\.)?template\." + _OF_NAMESPACE.pattern)
+_SIZE_REMEDY: Final = (
+    "set it to a quantity such as 100m or 128Mi. Today's pods must have that sidecar, and keep its other settings"
+)
 
 
 def mark_record(record: ChangeRecord, use: Use, around: Surroundings) -> ChangeRecord | None:
@@ -45,6 +48,11 @@ def mark_record(record: ChangeRecord, use: Use, around: Surroundings) -> ChangeR
         # A label can still matter to selectors, which a run shows.
         is_label = mark["part"] == "labels"
         return replace(record, use=Use.ROLLOUT, bearing="capacity" if is_label else "release")
+    if key in SIZE_ANNOTATIONS and not is_namespace:
+        # Only the loader can tell whether the pods have that sidecar.
+        if around.loaded is None or _has_peer(record, around):
+            return replace(record, use=Use.CPU if SIZE_ANNOTATIONS[key] == "cpu" else Use.MEMORY, bearing="capacity")
+        return replace(record, use=Use.AS_RECORDED, bearing="unknown", remedy=_SIZE_REMEDY)
     if has_known_reader(key):
         if not is_namespace and is_in_domains(key, INJECTOR_DOMAINS) and _has_peer(record, around):
             return replace(record, use=Use.PLACEMENT, bearing="capacity")

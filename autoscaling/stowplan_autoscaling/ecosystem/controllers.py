@@ -32,6 +32,11 @@ class Injector:
     """It is off if one of these says so, whatever the switches say."""
     request_annotations: tuple[str, str] | None = None
     """The annotations of a pod that set the container's requests of CPU and memory."""
+    limit_annotations: tuple[str, str] | None = None
+    without_annotation: Literal["default", "unset", "paired"] = "default"
+    """What an amount is if only others are annotated. "paired" makes the request and the limit of a resource equal."""
+    sized_alike: tuple[str, ...] = ()
+    """Further init containers that these annotations size."""
     is_mesh: bool = False
     """A mesh puts its proxy in front of the application."""
     skips_host_network: bool = False
@@ -41,6 +46,11 @@ class Injector:
     """Whether a container of the sidecar's name in a template only chooses the image of the injected one."""
     sidecar_per_item: str = ""
     """The annotation of a pod with a list, for each item of which the pod gets a sidecar."""
+
+    @property
+    def size_annotations(self) -> list[tuple[str, str, str]]:
+        """Return each resource with the annotations for its request and its limit."""
+        return list(zip(("cpu", "memory"), self.request_annotations or (), self.limit_annotations or (), strict=False))
 
 
 ISTIO_NAMESPACE: Final = Mark("namespace", "labels", "istio-injection")
@@ -54,6 +64,9 @@ ISTIO: Final = Injector(
     containers=("istio-proxy",),
     switches=(*ISTIO_REVISIONS, ISTIO_NAMESPACE, ISTIO_LABEL, ISTIO_ANNOTATION),
     request_annotations=("sidecar.istio.io/proxyCPU", "sidecar.istio.io/proxyMemory"),
+    limit_annotations=("sidecar.istio.io/proxyCPULimit", "sidecar.istio.io/proxyMemoryLimit"),
+    without_annotation="unset",
+    sized_alike=("istio-init", "istio-validation"),
     is_mesh=True,
     skips_host_network=True,
 )
@@ -71,6 +84,7 @@ INJECTORS: Final = (
         ),
         vetoes=(Mark("namespace", "labels", "config.linkerd.io/admission-webhooks"),),
         request_annotations=("config.linkerd.io/proxy-cpu-request", "config.linkerd.io/proxy-memory-request"),
+        limit_annotations=("config.linkerd.io/proxy-cpu-limit", "config.linkerd.io/proxy-memory-limit"),
         is_mesh=True,
         skips_host_network=True,
     ),
@@ -93,6 +107,10 @@ INJECTORS: Final = (
             "consul.hashicorp.com/sidecar-proxy-cpu-request",
             "consul.hashicorp.com/sidecar-proxy-memory-request",
         ),
+        limit_annotations=(
+            "consul.hashicorp.com/sidecar-proxy-cpu-limit",
+            "consul.hashicorp.com/sidecar-proxy-memory-limit",
+        ),
         sidecar_per_item="consul.hashicorp.com/connect-service",
         is_mesh=True,
     ),
@@ -102,6 +120,7 @@ INJECTORS: Final = (
         containers=("daprd",),
         switches=(Mark("pod", "annotations", "dapr.io/enabled"),),
         request_annotations=("dapr.io/sidecar-cpu-request", "dapr.io/sidecar-memory-request"),
+        limit_annotations=("dapr.io/sidecar-cpu-limit", "dapr.io/sidecar-memory-limit"),
     ),
     Injector(
         name="Vault",
@@ -109,6 +128,7 @@ INJECTORS: Final = (
         containers=("vault-agent", "vault-agent-init"),
         switches=(Mark("pod", "annotations", "vault.hashicorp.com/agent-inject"),),
         request_annotations=("vault.hashicorp.com/agent-requests-cpu", "vault.hashicorp.com/agent-requests-mem"),
+        limit_annotations=("vault.hashicorp.com/agent-limits-cpu", "vault.hashicorp.com/agent-limits-mem"),
         init_only=(Mark("pod", "annotations", "vault.hashicorp.com/agent-pre-populate-only"), "vault-agent-init"),
     ),
     Injector(
@@ -126,12 +146,19 @@ INJECTORS: Final = (
         containers=("gke-gcsfuse-sidecar",),
         switches=(Mark("pod", "annotations", "gke-gcsfuse/volumes"),),
         request_annotations=("gke-gcsfuse/cpu-request", "gke-gcsfuse/memory-request"),
+        limit_annotations=("gke-gcsfuse/cpu-limit", "gke-gcsfuse/memory-limit"),
+        without_annotation="paired",
         takes_only_image=True,
     ),
 )
 
+INJECTED_CONTAINERS: Final = frozenset(name for injector in INJECTORS for name in injector.containers)
 SWITCH_KEYS: Final = frozenset(mark.key for injector in INJECTORS for mark in (*injector.switches, *injector.vetoes))
 """The keys of the labels and annotations that turn these injectors on or off."""
+SIZE_ANNOTATIONS: Final = {
+    key: resource for injector in INJECTORS for resource, *keys in injector.size_annotations for key in keys
+}
+"""The resource of each annotation that sets a sidecar's request or limit."""
 
 
 class Source(NamedTuple):

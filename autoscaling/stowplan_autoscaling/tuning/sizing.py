@@ -6,10 +6,10 @@ docs/reference/rules/sizing.md gives the rules, and `make study-usage` measures 
 from __future__ import annotations
 
 import math
-from collections.abc import Iterator
+from collections.abc import Iterator, Sequence
 from typing import Final, NamedTuple
 
-from stowplan_autoscaling.ecosystem.controllers import INJECTORS
+from stowplan_autoscaling.ecosystem.controllers import INJECTORS, Injector
 from stowplan_autoscaling.loading.queries.limits import CLEAR_RAISE
 from stowplan_autoscaling.text.durations import seconds
 from stowplan_autoscaling.text.terms import Term
@@ -36,7 +36,7 @@ _LEAST: Final = {CPU: 10, MEMORY: 32 * _MIB}
 _GAIN: Final = 0.1
 """A request is lowered only by at least this share."""
 SIDECAR_ANNOTATIONS: Final = {
-    injector.containers[0]: injector.request_annotations for injector in INJECTORS if injector.request_annotations
+    injector.containers[0]: injector for injector in INJECTORS if injector.request_annotations
 }
 
 
@@ -254,11 +254,23 @@ def _injected(workload: Workload, today: Size, use: ContainerUse, length: float,
             after = min(after, before.request)
         differs |= abs(after - before.request) > 2 * _GAIN * before.request
         amounts.append(quantity(resource, after))
-    if differs and (names := SIDECAR_ANNOTATIONS.get(today.container)):
-        pairs = " and ".join(f"{name}: {amount}" for name, amount in zip(names, amounts, strict=True))
-        yield f"annotate the pod template with {pairs}, and keep the limits of the injected {today.container}"
+    if differs and (injector := SIDECAR_ANNOTATIONS.get(today.container)):
+        yield _annotation_advice(injector, today, amounts)
     elif differs:
         yield f"have the webhook that injects {today.container} request {amounts[0]} CPU and {amounts[1]} of memory"
+
+
+def _annotation_advice(injector: Injector, today: Size, amounts: Sequence[str]) -> str:
+    """Name the annotations for new requests, and for the limits that the injector would otherwise change with them."""
+    requests, limits = [], []
+    for (resource, request_key, limit_key), amount in zip(injector.size_annotations, amounts, strict=True):
+        requests.append(f"{request_key}: {amount}")
+        limit = getattr(today, resource).limit
+        if injector.without_annotation == "paired" or (limit and injector.without_annotation == "unset"):
+            limits.append(f'{limit_key}: "{quantity(resource, limit) if limit else 0}"')
+    advice = f"annotate the pod template with {' and '.join(requests)}"
+    advice += f", and keep the limits of the injected {today.container}"
+    return f"{advice} with {' and '.join(limits)}" if limits else advice
 
 
 def used(resource: str, use: ResourceUse) -> str:

@@ -190,12 +190,14 @@ def test_an_injected_sidecar_gets_its_annotations_named_and_no_patch(tmp_path):
     recorded = dumped(tmp_path)
     for pod in (each for each in recorded.objects if each["kind"] == "Pod"):
         proxy = {"name": "istio-proxy", "image": "proxy", "resources": sized("100m", "128Mi")}
+        proxy["resources"]["limits"] = {"memory": "1Gi"}
         pod["spec"] = {**pod["spec"], "containers": [*pod["spec"]["containers"], proxy]}
     recorded.write(tmp_path)
     demand = [usage("web", 0.2, sidecars=[{"name": "istio-proxy", "share": "0.1", "memory": "50Mi"}])]
     search = searched(tmp_path, simulation([], demand, cluster={"snapshot": "cluster.json"}), trials=0)
     report, changes = reported(search, tmp_path)
     assert "sidecar.istio.io/proxyCPU: 15m and sidecar.istio.io/proxyMemory: 64Mi" in report.by_hand[0].reason
+    assert 'istio-proxy with sidecar.istio.io/proxyMemoryLimit: "1Gi"' in report.by_hand[0].reason
     assert changes
     assert "istio-proxy" not in str([edit.new for change in changes for edit in change.patches])
 

@@ -24,6 +24,7 @@ from stowplan_autoscaling.cluster.errors import ForbiddenError
 from stowplan_autoscaling.cluster.objects.batch import Job, complete_job
 from stowplan_autoscaling.cluster.objects.quota import LimitRange, ResourceQuota, default_limit_range
 from stowplan_autoscaling.cluster.pods import PENDING, ClusterPod
+from stowplan_autoscaling.ecosystem.controllers import INJECTED_CONTAINERS
 from stowplan_autoscaling.inputs.storage.claims import with_default_class
 from stowplan_scheduler.defaulting import (
     PriorityConflictError,
@@ -39,7 +40,7 @@ from stowplan_scheduler.defaulting import (
 from stowplan_scheduler.objects import Affinity, ObjectMeta, PodSpec, Taint
 
 from .amounts import in_whole_milli
-from .limit_range import ANNOTATION, apply_defaults, complaint, request_above_default
+from .limit_range import ANNOTATION, apply_defaults, complaint, request_above_limit
 from .pod_totals import init_limit_above_pod_limit, written_like_containers
 from .pod_usage import PodUsages
 from .quota import charge
@@ -167,8 +168,12 @@ class Admission:
             changed = cast(ClusterPod, add_default_tolerations(changed))
         changed = cast(ClusterPod, fold_label_keys(changed))
         refusals = [complaint(changed.spec, limit_range) for limit_range in limit_ranges]
+        given_containers = (*pod.spec.containers, *pod.spec.init_containers)
+        injected = [container for container in given_containers if container.name in INJECTED_CONTAINERS]
+        refusals.append(request_above_limit(injected, "its limit"))
         if annotation:
-            refusals.append(request_above_default(changed.spec))
+            containers = (*changed.spec.containers, *changed.spec.init_containers)
+            refusals.append(request_above_limit(containers, "the LimitRange's default limit"))
         return _Template(pod.spec, changed.spec, annotation, next(filter(None, refusals), ""))
 
     def _prioritised(self, pod: ClusterPod) -> ClusterPod:

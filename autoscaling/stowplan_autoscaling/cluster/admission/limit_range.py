@@ -64,15 +64,15 @@ def _merged(container: Container, limits: ResourceMap, requests: ResourceMap, wh
     return replace(container, resources=resources)
 
 
-def request_above_default(spec: PodSpec) -> str:
-    """Return why a pod is invalid once it has its default limits, or an empty text. Raises QuantityError."""
-    for container in (*spec.containers, *spec.init_containers):
+def request_above_limit(containers: Iterable[Container], limit_name: str) -> str:
+    """Return why a pod is invalid once admission has sized these containers, or "". Raises QuantityError."""
+    for container in containers:
         limits = parse_amounts(container.resources.limits)
         for name, request in sorted(parse_amounts(container.resources.requests).items()):
             if name in limits and request.nanos > limits[name].nanos:
                 return (
                     f"container {container.name} requests {request.text} of {name}, "
-                    f"and the LimitRange's default limit is {limits[name].text}"
+                    f"and {limit_name} is {limits[name].text}"
                 )
     return ""
 

@@ -18,6 +18,7 @@ from stowplan_autoscaling.loading.owners import at, entries, put, template_of, w
 from stowplan_autoscaling.loading.schema.kinds import withheld_changes
 from stowplan_autoscaling.loading.typed import check_manifest
 from stowplan_autoscaling.loading.workloads.heaps import HEAPS
+from stowplan_autoscaling.loading.workloads.sidecar_sizes import SIDECAR_SIZES
 from stowplan_scheduler.defaulting import default_pod_spec
 from stowplan_scheduler.objects import PodSpec
 from stowplan_scheduler.quantity import parse_quantity
@@ -52,7 +53,7 @@ def _replaced(live: Manifest, change: Manifest, *, as_written: bool) -> Manifest
     value = {**change.value, "metadata": _metadata(live, change)}
     if live.value.get("status") and (live.dumped or not value.get("status")):
         value["status"] = live.value["status"]
-        for name in (HEAPS, NEEDS):
+        for name in (HEAPS, NEEDS, SIDECAR_SIZES):
             if derived := at(change.value, "status").get(name):
                 value = put(value, ("status", name), derived)
     if new.get("replicas") is None and old.get("replicas") is not None:

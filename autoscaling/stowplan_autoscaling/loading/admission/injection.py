@@ -25,6 +25,7 @@ from stowplan_autoscaling.loading.manifests import Manifest
 from stowplan_autoscaling.loading.owners import at, entries, template_of
 from stowplan_autoscaling.loading.schema.fields import INJECTS
 from stowplan_autoscaling.loading.schema.marks import is_harmless
+from stowplan_autoscaling.loading.workloads.sidecar_sizes import sidecar_sizes_of
 
 from .applying import CONTAINERS, amounts_of
 
@@ -48,6 +49,8 @@ class Injection:
     """The projects behind marks that look like an injector's, and are not in the table."""
     sizes: Mapping[str, str]
     """The settings of CPU and memory for these injectors, and the number of sidecars where it is not one."""
+    amounts: Mapping[str, str] = field(compare=False)
+    """The values behind the checksums of `sizes`, where they are known."""
     settings: frozenset[tuple[Mark, str]] = field(compare=False)
     """The other marks that the known injectors read. One of them may size the sidecar too."""
     has_inherited_others: bool = field(compare=False)
@@ -111,6 +114,7 @@ class Injections:
             known=known,
             others=frozenset(others),
             sizes=sizes,
+            amounts={key: text for key, text in sidecar_sizes_of(stored).items() if sizes.get(key) == checksum([text])},
             settings=frozenset(
                 (mark, value)
                 for mark, value in marks.items()

@@ -8,14 +8,16 @@ from __future__ import annotations
 
 from collections import Counter
 from collections.abc import Collection, Iterator, Mapping, Sequence
+from itertools import chain
 from typing import Any, Final
 
-from stowplan_autoscaling.ecosystem.controllers import INJECTORS, Injector
+from stowplan_autoscaling.ecosystem.controllers import INJECTED_CONTAINERS, SIZE_ANNOTATIONS, Injector
 from stowplan_autoscaling.inputs.keys import LONG_RUNNING
 from stowplan_autoscaling.loading.changed_fields import is_running, workload_of
 from stowplan_autoscaling.loading.dumps.rebuilding import replicas_of
 from stowplan_autoscaling.loading.manifests import Manifest
 from stowplan_autoscaling.loading.owners import RECORDED_POD, Owners, at, template_of
+from stowplan_autoscaling.loading.workloads.sidecar_sizes import annotated_resources
 from stowplan_autoscaling.spec.errors import some_of
 from stowplan_autoscaling.spec.gaps import Notices, new_gap
 from stowplan_autoscaling.spec.recording import Gap
@@ -23,7 +25,6 @@ from stowplan_autoscaling.spec.recording import Gap
 from .injection import Injection, Injections
 from .mutations import Mutation, mutations_of
 
-_KNOWN_CONTAINERS: Final = frozenset(name for injector in INJECTORS for name in injector.containers)
 _GENERIC_NAMES: Final = ("proxy", "envoy", "sidecar")
 
 
@@ -67,6 +68,8 @@ def new_sidecars(
             is_unknown = 2 * len(nearby) > neighbours
         if examples:
             sidecars[workload.described] = _most_common([injected[peer.described] for peer in examples])
+        elif resized := _resized_peers(running, injection_of, injected, wanted):
+            sidecars[workload.described] = _most_common(resized)
         elif is_unknown:
             unknown.append(workload.described)
     if unknown:
@@ -84,7 +87,7 @@ def resized_sidecars(
     mutations: Mapping[str, Mutation],
     before: Sequence[Manifest],
 ) -> dict[str, Mutation]:
-    """Return the injected containers of each workload that takes on the injectors' settings of a running peer.
+    """Return the injected containers of each workload that annotates their size, or takes on a peer's settings.
 
     `written` are all objects with the change, and `before` those without it.
     """
@@ -98,6 +101,7 @@ def resized_sidecars(
         had, wanted = old.of(live.objects[name]), new.of(workload)
         if had is None or wanted is None or had.known != wanted.known or _is_same(had, wanted):
             continue
+        only_resizes = all(mark.key in SIZE_ANNOTATIONS for mark, _ in had.settings ^ wanted.settings)
         own = _names_in(mutations[name])
         examples = [
             Mutation(mutations[peer].injected, {}, {})
@@ -107,7 +111,48 @@ def resized_sidecars(
         ]
         if examples := [example for example in examples if _shows_all(example, wanted)]:
             sidecars[name] = _most_common(examples)
+        elif only_resizes and (resized := _annotated(mutations[name], had, wanted)):
+            sidecars[name] = resized
     return sidecars
+
+
+def _resized_peers(
+    running: Mapping[str, Manifest],
+    injection_of: Mapping[str, Injection | None],
+    injected: Mapping[str, Mutation],
+    wanted: Injection,
+) -> list[Mutation]:
+    """Return the sidecars of the nearest peers, with the sizes that a new workload annotates."""
+    if not wanted.amounts:
+        return []
+    resized = {}
+    for name, had in injection_of.items():
+        if had and _shows_all(injected.get(name), wanted) and (sidecars := _annotated(injected[name], had, wanted)):
+            resized[name] = sidecars
+    return [resized[peer.described] for peer in _nearest([running[name] for name in resized], wanted, injection_of)]
+
+
+def _annotated(today: Mutation, had: Injection, wanted: Injection) -> Mutation | None:
+    """Return today's injected containers with other annotations of their size, or None if these do not tell it."""
+    changed = {key for key, _ in had.sizes.items() ^ wanted.sizes.items()}
+    amounts = {key: text for key, text in wanted.amounts.items() if key in changed}
+    removed = (SIZE_ANNOTATIONS.keys() & changed) - wanted.sizes.keys()
+    if (had.known, had.others) != (wanted.known, wanted.others) or changed != {*amounts, *removed}:
+        return None
+    injected = {part: [dict(container) for container in containers] for part, containers in today.injected.items()}
+    for injector in wanted.known:
+        keys = {key for _, *pair in injector.size_annotations for key in pair}
+        if keys.isdisjoint(changed):
+            continue
+        if _names_in(today).isdisjoint(injector.containers):
+            return None
+        old, new = keys & had.sizes.keys(), keys & wanted.sizes.keys()
+        for container in chain.from_iterable(injected.values()):
+            if container.get("name") in (*injector.containers, *injector.sized_alike):
+                container["resources"] = annotated_resources(injector, at(container, "resources"), old, new, amounts)
+                if container["resources"] is None:
+                    return None
+    return Mutation(injected, {}, {})
 
 
 def _is_same(injection: Injection | None, wanted: Injection) -> bool:
@@ -161,7 +206,7 @@ def _has_sidecar(mutation: Mutation, injector: Injector) -> bool:
 def _is_renamed(container: Mapping[str, Any], injector: Injector) -> bool:
     """Return whether a container may be an injector's sidecar. One such as `log-shipper` is another webhook's."""
     name = str(container.get("name"))
-    if name in _KNOWN_CONTAINERS:
+    if name in INJECTED_CONTAINERS:
         return False
     return name in _GENERIC_NAMES or injector.name.lower() in f"{name} {container.get('image')}"
 

@@ -40,7 +40,7 @@ from .mistakes import refuse_mistakes
 from .namespaces import Namespaces, set_namespace
 from .renames import under_old_names
 from .review import entries_in_cluster, gaps_of
-from .stored import as_applied, stored_edits, with_heaps
+from .stored import as_applied, stored_edits, with_withheld_sizes
 
 if TYPE_CHECKING:
     from stowplan_autoscaling.experiment.comparison import ComparisonReport
@@ -408,7 +408,7 @@ class ProposedChange:
         self.warnings += schedulers.notes
         pairs = [pair for pair in pairs if not is_scheduler_document(pair.latest)]
         base = [each.old for each in pairs if each.old is not None]
-        files = with_heaps(rebased(_applied(pairs), base, cluster, self.warnings), pairs)
+        files = with_withheld_sizes(rebased(_applied(pairs), base, cluster, self.warnings), pairs)
         if not self._proposal.base:
             files = as_applied(files, cluster)
         deleted = [each.latest for each in pairs if each.new is None and is_read(each.latest)]

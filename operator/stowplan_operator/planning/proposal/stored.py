@@ -12,22 +12,27 @@ from stowplan_autoscaling.inputs.shapes import WITHHELD
 from stowplan_autoscaling.loading.owners import at, put
 from stowplan_autoscaling.loading.schema.fields import RULES
 from stowplan_autoscaling.loading.workloads.heaps import HEAPS, heaps_of
+from stowplan_autoscaling.loading.workloads.sidecar_sizes import SIDECAR_SIZES, sidecar_sizes_of
 
 from .base import three_way_merged
 from .manifest_files import Files
 from .server_fields import with_server_fields
 
 
-def with_heaps(files: Files, edits: Sequence[ObjectEdit]) -> Files:
-    """Return the redacted manifests with the heap sizes that the edits set, since their flags are withheld."""
-    heaps = {Identity.of(edit.new): heaps_of({**edit.new, "status": None}) for edit in edits if edit.new is not None}
+def with_withheld_sizes(files: Files, edits: Sequence[ObjectEdit]) -> Files:
+    """Return the redacted manifests with the sizes of heaps and sidecars, whose flags and annotations are withheld."""
+    written = {Identity.of(edit.new): {**edit.new, "status": None} for edit in edits if edit.new is not None}
 
     def with_own(manifest: Object) -> Object:
-        own = heaps.get(Identity.of(manifest), ())
-        if not any(heap.size for heap in own):
+        own = written.get(Identity.of(manifest))
+        if own is None:
             return manifest
-        sized: Object = put(manifest, ("status", HEAPS), msgspec.to_builtins(own))
-        return sized
+        heaps = heaps_of(own)
+        if any(heap.size for heap in heaps):
+            manifest = put(manifest, ("status", HEAPS), msgspec.to_builtins(heaps))
+        if sizes := sidecar_sizes_of(own):
+            manifest = put(manifest, ("status", SIDECAR_SIZES), sizes)
+        return manifest
 
     return {source: [with_own(manifest) for manifest in manifests] for source, manifests in files.items()}
 
