@@ -7,7 +7,7 @@ from dataclasses import dataclass
 from typing import Any, Final
 
 from stowplan_autoscaling.loading.owners import dig
-from stowplan_operator.api.call import Reply
+from stowplan_operator.api.call import Call, Reply, encode
 from stowplan_operator.api.client import ApiClient
 from stowplan_operator.api.connection import Connection
 
@@ -75,7 +75,23 @@ class _DryRun:
 
     async def _apply(self, path: str, item: Object) -> None:
         self._earlier[path] = item
-        await self._cluster.write(self._client, "apply", item, dry_run=True)
+        try:
+            await self._cluster.write(self._client, "apply", item, dry_run=True)
+        except ChangeError as error:
+            is_missing = error.reply is not None and error.reply.status == 404
+            if not (is_missing and self._needs_earlier(path, item, error.reply) and await self._passes_elsewhere(item)):
+                raise
+
+    async def _passes_elsewhere(self, item: Object) -> bool:
+        """Return whether an object could be created in the namespace default. Raises ChangeError if it is invalid."""
+        moved = {**item, "metadata": {**item["metadata"], "namespace": "default"}}
+        collection = (await self._cluster.path(self._client, moved)).rpartition("/")[0]
+        # An apply would be merged into a namesake. A creation is validated before its name is found to be taken.
+        reply = await self._client.call(Call("POST", collection, (("dryRun", "All"),), encode(moved)))
+        # Policies and webhooks may treat that namespace differently.
+        if reply.status == 422 and "denied " not in reply.message:
+            raise ChangeError(f"cannot apply {item['kind']} {item['metadata']['name']}: {reply.message}", reply)
+        return reply.is_success or reply.status == 409
 
     async def _patch(self, path: str, item: Object) -> None:
         if path in self._deleted and path not in self._earlier:
