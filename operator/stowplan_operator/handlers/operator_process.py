@@ -120,6 +120,7 @@ class Operator:
         self._changed = asyncio.Event()
         self._term: Term | None = None
         self._is_checked = False
+        self._reaped_workers: dict[str, str] = {}
         self._beat_at = time.monotonic()
 
     def stop(self) -> None:
@@ -235,6 +236,7 @@ class Operator:
             folder=options.work_dir,
             arguments=(*options.worker_arguments, *url_rules),
             release_lease=partial(release_lease, self._client, options.namespace),
+            reaped=self._reaped_workers,
         )
         return Runtimes(ChildWorkers(children, changed), DeployedWorkers(self._client, self._pods(), changed))
 

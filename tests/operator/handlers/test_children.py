@@ -97,6 +97,23 @@ def test_the_lease_of_a_worker_is_released_only_after_it_was_reaped(tmp_path, re
     run(tmp_path, body, release_lease=release)
 
 
+def test_the_next_term_releases_the_lease_of_the_worker_that_the_last_one_stopped(tmp_path):
+    released, workers, reaped = [], [], {}
+
+    async def release(_, identity):
+        released.append(identity)
+
+    async def term(children):
+        released.clear()
+        await children.apply({"default": plan()})
+        await until(lambda: answers(children))
+        assert released == workers
+        workers.append(f"host_{children.pid_of('default')}")
+
+    for _ in range(2):
+        run(tmp_path, term, release_lease=release, reaped=reaped)
+
+
 def test_ctrl_c_in_the_terminal_of_the_operator_does_not_reach_its_workers(tmp_path: Path) -> None:
     """They would take the operator's own request to end for a second one, and stop waiting for their binds."""
 

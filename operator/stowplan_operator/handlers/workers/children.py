@@ -20,7 +20,7 @@ import random
 import sys
 import time
 from collections.abc import Awaitable, Callable, Mapping, Sequence
-from dataclasses import dataclass, replace
+from dataclasses import dataclass, field, replace
 from pathlib import Path
 from typing import Any, Final
 
@@ -68,6 +68,8 @@ class ChildSettings:
     stop_seconds: float = STOP_SECONDS
     release_lease: Callable[[str, str], Awaitable[None]] | None = None
     """Called with the group and the Lease identity of a worker that has died."""
+    reaped: dict[str, str] = field(default_factory=dict)
+    """The Lease identity of each group's last dead worker. An operator keeps this from one term to the next."""
 
 
 class Child:
@@ -101,6 +103,8 @@ class Child:
         """Keep a worker running; when this is cancelled, end it and wait for that."""
         backoff = Backoff(random.Random(), first=1.0, most=30.0, quiet=120.0)
         try:
+            # The last term may have ended because the API server was away, and then its release failed too.
+            await self._release_reaped()
             while True:
                 ended = await self._once()
                 delay = backoff.next(time.monotonic())
@@ -120,9 +124,15 @@ class Child:
     async def _release_lease(self) -> None:
         """Release the Lease of the worker that was reaped last, in case it still holds it."""
         self._read_ready_file()
-        if self._identity and self._settings.release_lease is not None:
-            await self._settings.release_lease(self.report.group, self._identity)
+        if self._identity:
+            self._settings.reaped[self.report.group] = self._identity
+            await self._release_reaped()
         self._identity = ""
+
+    async def _release_reaped(self) -> None:
+        identity = self._settings.reaped.get(self.report.group)
+        if identity and self._settings.release_lease is not None:
+            await self._settings.release_lease(self.report.group, identity)
 
     def _read_ready_file(self) -> Mapping[str, Any]:
         """Return what the worker has written there, and remember its identity, since a crash removes the file."""
