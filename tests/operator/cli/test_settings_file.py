@@ -4,6 +4,7 @@ from pathlib import Path
 
 import pytest
 
+from stowplan_operator.cli.options.settings import announce_settings
 from stowplan_operator.cli.plan import INPUT_NAMES
 from stowplan_operator.cli.printed_commands import PrintedCommands
 from support.commands import command_context, invoke
@@ -63,6 +64,18 @@ def test_only_the_context_that_is_asked_about_counts(file):
         assert options_of(f"plan {arguments}")["prices"] is None
 
 
+def test_the_file_may_end_in_yml(file):
+    file.rename(file.with_suffix(".yml"))
+    assert options_of("plan")["prometheus_url"] == URL
+
+
+@pytest.mark.parametrize(("name", "has_notice"), [("production", True), ("staging", False)])
+def test_a_name_that_matches_no_context_gets_a_notice(file, capsys, name, has_notice):
+    file.write_text(f"contexts: {{{name}: {{prices: a.csv}}}}")
+    announce_settings(command_context("plan", []))
+    assert (f'no settings for prod, and "{name}" is no context' in capsys.readouterr().err) == has_notice
+
+
 def test_options_and_variables_win(monkeypatch):
     assert options_of("plan --prices own.csv")["prices"] == "own.csv"
     assert options_of("plan --prometheus-user me")["prometheus_token_file"] is None
@@ -107,6 +120,7 @@ def test_one_line_names_the_file_and_no_command_repeats_its_credentials(file, ca
         ("contexts: {prod: {cluster-label: a}}", 'contexts.prod.cluster-label: "a" is not LABEL=VALUE'),
         ("contexts: {prod: {prometheus-header: [Key: a]}}", "contexts.prod.prometheus-header: must be a list of"),
         ("contexts: {prod: {prometheus-header: 'Key: a'}}", "contexts.prod: must name one server"),
+        ("contexts: {a: {prometheus-timeout: 120}}", "contexts.a.prometheus-timeout: must be a duration with a unit"),
         ("contexts: {", "not valid YAML"),
     ],
 )

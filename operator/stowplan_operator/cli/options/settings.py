@@ -60,8 +60,12 @@ def _set_defaults(ctx: click.Context, given: Mapping[str, Any]) -> None:
         return
     from stowplan_operator.api.contexts import local_contexts
 
-    context = given.get("context") or local_contexts(given.get("kubeconfig")).current or ""
-    settings = _not_overridden(_read(path).get(context, {}), given)
+    local, by_context = local_contexts(given.get("kubeconfig")), _read(path)
+    context = given.get("context") or local.current or ""
+    unknown = [name for name in by_context if name not in local.digests]
+    if context and context not in by_context and unknown:
+        ctx.meta[_NOTICE] = f'{path} has no settings for {context}, and "{unknown[0]}" is no context of the kubeconfig'
+    settings = _not_overridden(by_context.get(context, {}), given)
     ctx.default_map = {}
     for option in ctx.command.params:
         key = option.opts[-1].removeprefix("--")
@@ -94,7 +98,7 @@ def _settings_file() -> Path | None:
     for folder in (os.environ.get("XDG_CONFIG_HOME", ""), "~/.config"):
         path = _expanded(folder) / "stowplan/config.yaml"
         if path.is_absolute():
-            return path if os.path.lexists(path) else None
+            return next(filter(os.path.lexists, (path, path.with_suffix(".yml"))), None)
     return None
 
 
@@ -140,6 +144,8 @@ def _settings(entry: object, place: str, folder: Path) -> Settings:
             if not all(isinstance(item, str) for item in items):
                 raise BadInput(f"{place}.{key}: must be a list of strings, as in [{_LISTS[key]}]")
             settings[key] = items
+        elif key == "prometheus-timeout" and (not isinstance(value, str) or value.isdecimal()):
+            raise BadInput(f"{place}.{key}: must be a duration with a unit, such as 120s")
         elif isinstance(value, str) and value:
             settings[key] = str(folder / _expanded(value)) if key in _PATHS else value
         else:
