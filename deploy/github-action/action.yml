@@ -51,6 +51,8 @@ runs:
     env:
       PYTHON: ${{ steps.python.outputs.python-path }}
     run: |
+      # On a self-hosted runner, this Python does not find libpython by itself.
+      export LD_LIBRARY_PATH="${PYTHON%/bin/*}/lib${LD_LIBRARY_PATH:+:$LD_LIBRARY_PATH}"
       "$PYTHON" -m venv "$RUNNER_TEMP/stowplan"
       "$RUNNER_TEMP/stowplan/bin/pip" install --quiet "$GITHUB_ACTION_PATH/../..[aws,devices]"
   - id: plan
@@ -58,6 +60,7 @@ runs:
     shell: bash
     # Inputs pass through the environment, so that the shell never reads them as code.
     env:
+      PYTHON: ${{ steps.python.outputs.python-path }}
       STOWPLAN: ${{ runner.temp }}/stowplan/bin/stowplan
       FILES: ${{ inputs.files }}
       BASE: ${{ inputs.base }}
@@ -71,7 +74,9 @@ runs:
       RESULTS: ${{ inputs.results }}
       GH_TOKEN: ${{ inputs.token }}
       PULL_REQUEST: ${{ github.event.pull_request.number }}
-    run: bash "$GITHUB_ACTION_PATH/plan.sh"
+    run: |
+      export LD_LIBRARY_PATH="${PYTHON%/bin/*}/lib${LD_LIBRARY_PATH:+:$LD_LIBRARY_PATH}"
+      bash "$GITHUB_ACTION_PATH/plan.sh"
   - name: Keep the report
     if: ${{ !cancelled() && steps.plan.outputs.upload }}
     uses: actions/upload-artifact@043fb46d1a93c77aae656e7c1c64a875d1fc6a0a # v7.0.1

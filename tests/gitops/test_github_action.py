@@ -212,3 +212,20 @@ def test_a_run_that_was_overtaken_writes_no_comment(action, tmp_path, change):
     plan.chmod(0o755)
     done, comments = action(stowplan=plan, files="new.yaml", **{"accept-label": "ok"})
     assert (done.returncode, comments) == (3, [])
+
+
+@pytest.mark.parametrize("file", ["action.yml", "adopt/action.yml"])
+@pytest.mark.parametrize("inherited", [[], ["/own"]])
+def test_each_step_lets_its_python_find_libpython(repository, tmp_path, file, inherited):
+    for name in ("x64/bin/python", "stowplan/bin/pip", "plan.sh", "adopt.sh"):
+        (tmp_path / name).parent.mkdir(parents=True, exist_ok=True)
+        (tmp_path / name).write_text('#!/bin/sh\necho "$LD_LIBRARY_PATH"\n')
+        (tmp_path / name).chmod(0o755)
+    values = {"${{ steps.python.outputs.python-path }}": f"{tmp_path}/x64/bin/python"}
+    runner = {"RUNNER_TEMP": str(tmp_path), "GITHUB_ACTION_PATH": str(tmp_path), "LD_LIBRARY_PATH": "".join(inherited)}
+    seen = []
+    for step in yaml.safe_load((repository / "deploy/github-action" / file).read_text())["runs"]["steps"]:
+        own = {name: values.get(text, "") for name, text in step.get("env", {}).items()}
+        command = ["bash", "-ec", step.get("run", "")]
+        seen += subprocess.check_output(command, env=os.environ | runner | own, text=True).splitlines()
+    assert seen == [":".join([f"{tmp_path}/x64/lib", *inherited])] * 3

@@ -38,6 +38,8 @@ runs:
     env:
       PYTHON: ${{ steps.python.outputs.python-path }}
     run: |
+      # On a self-hosted runner, this Python does not find libpython by itself.
+      export LD_LIBRARY_PATH="${PYTHON%/bin/*}/lib${LD_LIBRARY_PATH:+:$LD_LIBRARY_PATH}"
       "$PYTHON" -m venv "$RUNNER_TEMP/stowplan"
       "$RUNNER_TEMP/stowplan/bin/pip" install --quiet "$GITHUB_ACTION_PATH/../../..[aws,devices]"
   - id: adopt
@@ -45,6 +47,7 @@ runs:
     shell: bash
     # Inputs pass through the environment, so that the shell never reads them as code.
     env:
+      PYTHON: ${{ steps.python.outputs.python-path }}
       STOWPLAN: ${{ runner.temp }}/stowplan/bin/stowplan
       FOLDER: ${{ inputs.folder }}
       OVERLAY: ${{ inputs.overlay }}
@@ -54,4 +57,6 @@ runs:
       FAIL_ON: ${{ inputs.fail-on }}
       BRANCH: ${{ inputs.branch }}
       GH_TOKEN: ${{ inputs.token }}
-    run: bash "$GITHUB_ACTION_PATH/adopt.sh"
+    run: |
+      export LD_LIBRARY_PATH="${PYTHON%/bin/*}/lib${LD_LIBRARY_PATH:+:$LD_LIBRARY_PATH}"
+      bash "$GITHUB_ACTION_PATH/adopt.sh"
