@@ -34,7 +34,7 @@ sys.path.insert(0, str(TESTS))  # as a program it has only its own folder on the
 from conftest import build_folder  # noqa: E402
 from integration.accounts import kubeconfig_of  # noqa: E402
 from integration.control_plane import CONTROLLER_MANAGER, HOST, SCHEDULER, ControlPlane, ControlPlaneError  # noqa: E402
-from integration.demo_gate import show_gate  # noqa: E402
+from integration.demo_gate import show_gate, wait_for_run  # noqa: E402
 from integration.demo_pool import POOL_OPTIONS, show_pool  # noqa: E402
 from integration.demo_review import show_review  # noqa: E402
 from integration.kubectl import Kubectl, KubectlError  # noqa: E402
@@ -141,12 +141,13 @@ class Bookshop:
 
     def _wait_figures(self) -> None:
         """Figures are written into a profile's status when they change, and at most every 30 s."""
-        deadline = time.monotonic() + 45
+        deadline = time.monotonic() + PATIENCE
         while time.monotonic() < deadline:
             status = self._kubectl.get("sprof", PROFILE).get("status", {})
-            if status.get("utilizationPercent", 0) > 0:
+            if status.get("utilizationPercent", 0) > 0 and status.get("work", {}).get("pods", 0) >= JOBS:
                 return
             time.sleep(0.5)
+        raise DemoError(f"the status of {PROFILE} does not show the {JOBS} pods that it placed")
 
     def _metrics(self) -> str:
         port = json.loads((self._work / f"{GROUP}.ready").read_text(encoding="utf-8"))["port"]
@@ -166,7 +167,7 @@ def ask(kubectl: Kubectl, operator: OperatorProcess) -> None:
     def status() -> dict[str, Any]:
         return dict(kubectl.get("sim", "packing-jobs").get("status", {}))
 
-    operator.until(lambda: "completionTime" in status().get("result", {}), "the question is answered", PATIENCE)
+    wait_for_run(operator, status, lambda: "completionTime" in status().get("result", {}), "the question is answered")
     show(kubectl, "get", "sim")
     if "lastResult" not in status():
         raise DemoError(status()["result"]["message"])
@@ -215,7 +216,9 @@ def main(arguments: Sequence[str]) -> int:
     try:
         play(rig, folder, keep=keep)
     except (ControlPlaneError, DemoError, KubectlError, ProcessError, subprocess.TimeoutExpired) as error:
-        print(f"demo-cluster: {error}\n  the logs are in {folder}", file=sys.stderr)
+        # The later lines of a ProcessError are the end of the log.
+        problem = str(error).partition(":\n")[0] if isinstance(error, ProcessError) else error
+        print(f"demo-cluster: {problem}\n  the logs are in {folder}", file=sys.stderr)
         return 1
     except KeyboardInterrupt:
         shutil.rmtree(folder, ignore_errors=True)
