@@ -1735,6 +1735,10 @@ spec:
                     description: The annotation stowplan.io/requested-at when the run started.
                     type: string
                     maxLength: 256
+                  version:
+                    description: 'The version of Stowplan that answered. Absent: 0.12.0 or older.'
+                    type: string
+                    maxLength: 64
                   failures:
                     description: The attempts in a row that failed for a cause outside the Simulation.
                     type: integer

@@ -5416,6 +5416,10 @@ spec:
                     description: The annotation stowplan.io/requested-at when the run started.
                     type: string
                     maxLength: 256
+                  version:
+                    description: 'The version of Stowplan that answered. Absent: 0.12.0 or older.'
+                    type: string
+                    maxLength: 64
                   failures:
                     description: The attempts in a row that failed for a cause outside the Simulation.
                     type: integer
@@ -5543,6 +5547,10 @@ spec:
                     description: The annotation stowplan.io/requested-at when the run started.
                     type: string
                     maxLength: 256
+                  version:
+                    description: 'The version of Stowplan that answered. Absent: 0.12.0 or older.'
+                    type: string
+                    maxLength: 64
                   failures:
                     description: The attempts in a row that failed for a cause outside the Simulation.
                     type: integer

@@ -26,8 +26,7 @@ from .names import (
 )
 from .observed import mapping, text
 from .simulations.advice import advice_note
-from .simulations.applied import payback_outcome
-from .simulations.status import failed_drills
+from .simulations.status import failed_drills, outcome_column
 
 NORMAL: Final = "Normal"
 WARNING: Final = "Warning"
@@ -93,7 +92,8 @@ def happenings(
 
 
 def _outcome(result: Mapping[str, Any]) -> str:
-    return payback_outcome(result) or text(result.get("outcome"))
+    # A review tells its news through the action NewAdvice.
+    return "" if "advice" in result else outcome_column(result)
 
 
 def _of_change(harmless: Mapping[str, Any]) -> tuple[str, str, str]:

@@ -155,6 +155,7 @@ class RunResult(Part):
     start_time: Timestamp | None = option(None, "When the run started.")
     completion_time: Timestamp | None = option(None, "When it ended.")
     requested_at: str = option("", "The annotation stowplan.io/requested-at when the run started.", max_length=256)
+    version: str = option("", "The version of Stowplan that answered. Absent: 0.12.0 or older.", max_length=64)
     failures: int = option(0, "The attempts in a row that failed for a cause outside the Simulation.", ge=0)
 
 

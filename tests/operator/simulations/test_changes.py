@@ -20,6 +20,7 @@ from stowplan_autoscaling.loading.load import load_simulation
 from stowplan_operator.cli import cli
 from stowplan_operator.handlers.conditions import conditions_of
 from stowplan_operator.handlers.observed import observed
+from stowplan_operator.handlers.simulations import runs
 from stowplan_operator.handlers.simulations.metrics import SimulationMetrics
 from stowplan_operator.handlers.simulations.runs import result_of
 from stowplan_operator.handlers.simulations.status import asks_to_run, run_status
@@ -306,6 +307,22 @@ def test_the_condition_is_unknown_until_this_generation_has_its_answer():
     unavailable = {"reason": "PrometheusUnavailable", "message": "down"}
     assert harmless(run_status(simulation(passed), unavailable, 0)) == ("True", "Passed")
     assert harmless(run_status(simulation(passed, 2), unavailable, 0)) == ("Unknown", "PrometheusUnavailable")
+
+
+def test_an_answer_keeps_the_version_that_gave_it(monkeypatch):
+    monkeypatch.setattr(runs, "__version__", "1.0.0")
+    answer = runs.result_of(Outcome(reason="Completed", message="")) | completed("NoHarm", [])
+    status = run_status(simulation(), answer, 0)
+    monkeypatch.setattr(runs, "__version__", "2.0.0")
+    upgraded = run_status(simulation(status), status["result"], 0)
+    assert SimulationStatus.model_validate(upgraded).last_result.version == "1.0.0"
+
+
+def test_an_event_has_the_word_that_the_column_showed():
+    caution = run_status(simulation(), completed("NoHarm", []) | {"headline": "Caution"}, 0)
+    harmful = run_status(simulation(caution), completed("Harm", ["harm"], "2026-01-06T03:00:00Z"), 0)
+    (event,) = happenings("Simulation", "a", "u", caution, harmful)
+    assert event.note.startswith("The outcome changed from Caution to Harm.")
 
 
 def test_harm_is_one_warning_and_has_its_series():

@@ -156,7 +156,10 @@ def without_runs(
     diff = review.diff_of(candidate)
     status = _status(review, gaps)
     change = ChangeCoverage(
-        candidate=candidate, no_bearing=field_names(diff, "none", "release"), not_simulated=field_names(diff, "unknown")
+        candidate=candidate,
+        simulated=field_names(diff, "capacity"),
+        no_bearing=field_names(diff, "none", "release"),
+        not_simulated=field_names(diff, "unknown"),
     )
     reasons = (*(finding.message for finding in review.findings), *(gap.reason for gap in gaps))
     ranking = Rank(candidate=baseline, status="baseline"), Rank(candidate=candidate, status=status)

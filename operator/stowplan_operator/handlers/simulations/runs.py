@@ -11,7 +11,8 @@ from stowplan_autoscaling.cluster.controllers.cron_job.schedule import parse_sch
 from stowplan_autoscaling.text.one_line import one_line
 from stowplan_operator.handlers.observed import Observed, integer, mapping, text
 from stowplan_operator.resources.run_status import MAX_WARNINGS
-from stowplan_operator.simulations.messages import TRANSIENT, Outcome, RunError, Trial
+from stowplan_operator.simulations.messages import COMPLETED, TRANSIENT, Outcome, RunError, Trial
+from stowplan_scheduler import __version__
 from stowplan_scheduler.timestamps import NANOSECONDS, TimestampError, format_time, parse_time
 
 from .settings import Allowance, SimulationSettings, allowance_of
@@ -126,6 +127,7 @@ def result_of(outcome: Outcome) -> dict[str, Any]:
         "durationSeconds": round(outcome.duration),
         "predicted": figures_of(outcome.predicted),
         "drills": outcome.drills,
+        "version": __version__ if outcome.reason == COMPLETED else "",
     }
     result: dict[str, Any] = {name: value for name, value in found.items() if value}
     if outcome.backtest_error_percent is not None:

@@ -135,6 +135,11 @@ def _summary(answer: Result, line: str) -> dict[str, Any]:
     return columns | {"message": shorten(line, _LONGEST_COLUMN, placeholder=" ...")}
 
 
+def outcome_column(answer: Result) -> str:
+    """Return the word that the column OUTCOME shows for an answer, or an empty text."""
+    return text(_summary(answer, "").get("headline"))
+
+
 def _harmless(ready: Condition, answer: Result) -> Condition:
     """Return the condition that follows change.failOn. It is Unknown until this generation has a complete answer."""
     if not answer:
