@@ -5805,6 +5805,10 @@ spec:
                       maxLength: 1000
                     maxItems: 10
                     x-kubernetes-list-type: atomic
+                  restsOn:
+                    description: The history and the checks that a pass rests on.
+                    type: string
+                    maxLength: 1000
                   changeHash:
                     description: A hash of the spec.change that was answered.
                     type: string

@@ -13,6 +13,7 @@ import msgspec
 from stowplan_autoscaling.inputs.keys import Key
 from stowplan_autoscaling.results.allocation import Allocation
 from stowplan_autoscaling.results.backtest import Backtest
+from stowplan_autoscaling.results.checks import CheckReport
 from stowplan_autoscaling.results.cost_choice import CostChoice
 from stowplan_autoscaling.results.coverage import Coverage
 from stowplan_autoscaling.results.node_map import AskedObjects
@@ -42,7 +43,7 @@ Outcome = Literal["better", "worse", "no difference"]
 Doubt = Literal["", "backtest", "noise"]
 CostAgainst = Literal["control", "baseline", "neither"]
 OutcomeWord = Literal["No harm found", "Caution", "Harm", "Not evaluated"]
-CautionKind = Literal["side-effect", "poor-replay", "no-effect", "assumed-load"]
+CautionKind = Literal["side-effect", "unchecked", "poor-replay", "no-effect", "assumed-load"]
 CostDoubt = Literal["", "backtest", "small-saving", "noise", "few-seeds"]
 RulingKind = Literal["harm", "undecided", "price", "noise"]
 Status = Literal[
@@ -201,6 +202,8 @@ class CandidateOutcome(ReportPart, frozen=True, kw_only=True):
     gated_statuses: tuple[str, ...] = ()
     """What --fail-on holds against the candidate, besides its `drill_statuses`."""
     gated_rises: tuple[GatedRise, ...] = ()
+    checks: tuple[CheckReport, ...] = ()
+    """The checks that the change needs, and how each ended. Outcomes of earlier releases have none."""
 
 
 class CostObjection(ReportPart, frozen=True, kw_only=True):

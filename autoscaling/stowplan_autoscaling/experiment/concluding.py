@@ -4,8 +4,13 @@ from __future__ import annotations
 
 from msgspec.structs import replace
 
+from stowplan_autoscaling.spec.gaps import new_gap
+
 from .comparison import ComparisonReport
+from .confidence.coverage import report_of
 from .judging.candidate_outcome import with_outcomes
+from .judging.needed_checks import checks_of, is_skipped
+from .judging.subject import Subject
 from .wording.answer import headline_of
 from .wording.cluster_answer import is_about_cluster
 
@@ -21,3 +26,14 @@ def concluded(report: ComparisonReport) -> ComparisonReport:
         return report
     sentences = headline_of(report)
     return replace(report, verdict=replace(report.verdict, summary=" ".join(sentences), sentences=sentences))
+
+
+def with_skipped_checks(report: ComparisonReport) -> ComparisonReport:
+    """Return the last answer to a question, with a gap for each needed check that was skipped without a reason."""
+    if report.coverage is None or not report.is_complete:
+        return report
+    gaps = list(report.coverage.gaps)
+    for candidate in report.candidates:
+        for check in () if candidate.is_baseline else filter(is_skipped, checks_of(Subject(report, candidate))):
+            gaps.append(report_of(new_gap("check-skipped", f'the check "{check.name}" did not run'), [candidate.name]))
+    return replace(report, coverage=replace(report.coverage, gaps=tuple(gaps)))

@@ -94,6 +94,8 @@ class Measures(ReportPart, frozen=True, kw_only=True):
     """The workers whose messages wait ever longer."""
     unused_commitment: float = 0.0
     """The monthly price of the committed machines that do not run, after any transition."""
+    most_nodes: dict[str, float] = {}
+    """The highest number of ready nodes, by pool."""
 
 
 def measure(
@@ -144,6 +146,7 @@ def measure(
         nodes=nodes,
         namespace_costs=namespace_costs(folder, report, nodes),
         usual_latencies=usual_latencies(folder, loaded, report.duration),
+        most_nodes={pool.pool: pool.nodes.maximum for pool in report.pools},
         lagging_workers=lagging_workers(folder, loaded, report.duration),
         unused_commitment=unused_commitment(folder, loaded, transition.seconds if transition else 0.0, report.reached),
     )

@@ -45,6 +45,8 @@ class Signal(Enum):
     """This is the Unix time of the last sample before the window of each ReplicaSet's pod, by owner, pod, node."""
     PODS = auto()
     """PODS counts the pods that report CPU usage, by owner."""
+    READY_PODS = auto()
+    """READY_PODS counts the pods that were ready for a whole rate window, by owner."""
     THROTTLED = auto()
     """THROTTLED is the share of CFS periods that were throttled in the worst pod, by owner and container."""
     CPU_BURSTS = auto()

@@ -69,6 +69,7 @@ from .nodes.zones import likely_zones
 from .output import DATA, Output, duration, quantity, timestamp
 from .pod_names import with_owners
 from .quality.missing_series import check_series
+from .quality.missing_usage import check_usage
 from .quality.other_clusters import check_one_cluster
 from .quality.replayed import measure_replayed
 from .quality.trust import check_history, trimmed
@@ -495,6 +496,7 @@ def _of_history(
         if workload.key in scaled:
             add_metrics(entries[workload.key], scalers[workload.key].replayed, history, out)
             workers.add(workload, scalers[workload.key].queues, entries[workload.key]["usage"])
+    check_usage(covered, objects, history, owners, out)
     for key in check_history(covered, history, owners, out) & entries.keys():
         entries[key]["usage"]["throttled"] = True
     kubelet = kubelet_spec({each.key: each.value for each in workloads}, objects, recorded_starts(history, owners))

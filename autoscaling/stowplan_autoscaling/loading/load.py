@@ -123,6 +123,8 @@ class LoadedSimulation:
     """The objects of all kinds with the candidate's changes, before they are adapted to the run."""
     gaps: tuple[Gap, ...] = ()
     """What the simulation leaves out: spec.recording.gaps, and those that loading found."""
+    missing_kinds: Mapping[str, Gap] = field(default_factory=dict)
+    """The resources that could not be listed, each with the reason."""
     diff: bytes = b""
     """The contents of the candidate's `diff`."""
     unscheduled: Mapping[str, str] = field(default_factory=dict)
@@ -479,6 +481,7 @@ def _loaded(
         estimation=supply.estimation,
         warnings=tuple(notices.texts),
         gaps=tuple(notices.gaps),
+        missing_kinds=manifests.settings.missing_kinds(),
         digest=_digest(simulation, files.digests, candidate, code),
         file_digests=tuple(files.digests),
         is_reseedable=not (clock.streams.is_used or code or scheduler.extenders),

@@ -10,6 +10,7 @@ from msgspec.structs import replace
 
 from stowplan_autoscaling.text.clauses import capitalized, sentence
 
+from .checks import CheckReport
 from .report import Finding, FindingAction, ReportPart
 from .undo import UndoReport
 
@@ -182,6 +183,12 @@ class Review(ReportPart, frozen=True, kw_only=True):
     rehearsed: tuple[RehearsedRollout, ...] = ()
     rebuilt: tuple[RebuiltComparison, ...] = ()
     """The candidates with a change that may act only once pods or nodes are replaced."""
+    checks: dict[str, tuple[CheckReport, ...]] = msgspec.field(default_factory=dict)
+    """By candidate, the checks of which no other field says whether they ran."""
+
+    def with_checks(self, candidate: str, *checks: CheckReport) -> Review:
+        """Return the review with the record of further checks."""
+        return replace(self, checks=self.checks | {candidate: (*self.checks.get(candidate, ()), *checks)})
 
     def rebuilt_of(self, candidate: str) -> RebuiltComparison | None:
         """Return the rebuilt cluster of a candidate, if it has one."""

@@ -244,6 +244,18 @@ GAP_CODES: Final[Mapping[str, GapCode]] = {
     "partial-data": GapCode(
         "A store behind Thanos, Mimir or vmselect did not answer", remedy="run again when all stores answer"
     ),
+    "usage-incomplete": GapCode(
+        "Over a fifth of the usage of a workload's ready pods is missing. Lowering its capacity is not evaluated",
+        remedy="let Prometheus scrape all kubelets, or choose another window ({WINDOW})",
+        bears_on="Nothing",
+    ),
+    "cluster-not-read": GapCode(
+        "A static check needs the cluster, which could not be read",
+        remedy="repair the kubeconfig or the connection, and plan again",
+        bears_on="Always",
+    ),
+    "pool-maximum-unknown": GapCode("The change grows a node group whose maximum RBAC hid", bears_on="Always"),
+    "check-skipped": GapCode("A needed check left no record", remedy="report this as a bug", bears_on="Always"),
     "kind-forbidden": GapCode(
         "RBAC forbade [listing a kind](../snapshot.md#what-it-reads)", remedy="ask for the list permission on them"
     ),

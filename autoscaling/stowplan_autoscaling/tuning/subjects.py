@@ -147,6 +147,8 @@ def _doubts(
         for name in list(workloads):
             if applies(gap, {name: ("Any",)}):
                 yield name, set(), gap.reason
+            elif gap.code == "usage-incomplete" and name in gap.workloads:
+                yield name, {CPU, MEMORY, HPA}, gap.reason
             elif held := {setting for setting, aspects in _DEPENDS_ON.items() if applies(gap, {name: aspects})}:
                 yield name, held, gap.reason
     for name, each in list(workloads.items()):

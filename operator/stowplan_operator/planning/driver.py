@@ -14,7 +14,7 @@ from typing import TYPE_CHECKING
 import msgspec
 
 from stowplan_autoscaling.experiment.comparison import ComparisonReport
-from stowplan_autoscaling.experiment.concluding import concluded
+from stowplan_autoscaling.experiment.concluding import concluded, with_skipped_checks
 from stowplan_autoscaling.experiment.storage.writing import write_comparison
 from stowplan_autoscaling.inputs.errors import InputError
 
@@ -209,7 +209,7 @@ class _Driver:
             return Rehearsal(runs, question.drills).run()
 
     def _with_gates(self, report: ComparisonReport, drills: DrillReport | None = None) -> Answer:
-        report = concluded(with_drills(report, drills))
+        report = concluded(with_drills(with_skipped_checks(report), drills))
         statuses, limit = statuses_of(report), self._question.cost_limit
         if drills is not None:
             statuses += drills.statuses()

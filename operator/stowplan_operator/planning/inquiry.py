@@ -184,8 +184,6 @@ def loaded_plan(source: str, question: Question, listener: Listener) -> Plan:
             only=question.only,
             most_seeds=0 if question.needs_more_seeds else question.seeds or MOST_SEEDS,
         )
-    if question.quick and not question.always_rehearses:
-        plan = replace(plan, release_rehearsals="none")
     if question.check_plan is not None:
         question.check_plan(plan)
     return plan

@@ -50,8 +50,6 @@ class Question:
     all_rows: bool = False
     quick: bool = False
     """Whether the checks or the small run are the answer where they decide."""
-    always_rehearses: bool = False
-    """Whether a profile's releases are rehearsed even with `quick`, which is the default of spec.change."""
     replays: bool = True
     """If false, a cluster is described from its recording and a short run of its present state, and has no change."""
     tries_small_edits: bool = True

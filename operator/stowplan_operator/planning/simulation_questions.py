@@ -51,7 +51,6 @@ def with_change(question: Question, spec: SimulationSpec) -> Question:
         cost_limit=question.cost_limit or limit,
         seeds=question.seeds or (spec.seeds if "seeds" in spec.model_fields_set else None),
         quick=not change.whole_cluster,
-        always_rehearses=True,
         needs_figures=False,
     )
 

@@ -331,7 +331,7 @@ class Inputs(PrometheusSource):
         except ConnectionSettingsError as error:
             if (self.snapshot, self.kubeconfig, self.context) != (None, None, None):
                 raise
-            raise ConnectionSettingsError(f"{error}; or read a saved cluster with --snapshot FILE") from None
+            raise type(error)(f"{error}; or read a saved cluster with --snapshot FILE") from None
 
     def connect(self) -> Sources:
         """Finds the cluster and its Prometheus. Raises ConnectionSettingsError, SettingsError, PrometheusError."""

@@ -111,10 +111,12 @@ def usual_peak(inquiry: Inquiry) -> StageResult | None:
     from .first_answer import peak_harm
     from .peak import peak_findings
 
-    if inquiry.decided is not None or inquiry.proven_harm is not None:
+    if inquiry.decided is not None:
         return None
     inquiry.peak = peak_findings(inquiry)
-    if inquiry.peak is None or not inquiry.peak.has_harm or (plan := _plan_of_single_change(inquiry)) is None:
+    if inquiry.proven_harm is not None:
+        return None
+    if not inquiry.peak.has_harm or (plan := _plan_of_single_change(inquiry)) is None:
         return None
     return _of_harm(inquiry, peak_harm(plan), needs_gate=True)
 

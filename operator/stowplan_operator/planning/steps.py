@@ -33,13 +33,13 @@ from stowplan_autoscaling.results.review import Review, StaticFinding
 from stowplan_autoscaling.results.survey import NAME_FILE
 from stowplan_autoscaling.results.undo import UNDO_FILE
 from stowplan_autoscaling.spec.selection import POD_PREFIX, named
-from stowplan_operator.api.connection import ConnectionSettingsError
+from stowplan_operator.api.connection import ConnectionSettingsError, NoClusterError
 from stowplan_operator.prometheus.endpoint import PrometheusError
 from stowplan_operator.snapshot import SnapshotError
 from stowplan_scheduler.framework.handle import PluginFactory
 from stowplan_scheduler.plugins.registry import load_third_party
 
-from .proposal.change import Proposal, ProposedChange
+from .proposal.change import Proposal, ProposedChange, UnreadCluster
 from .recorder import keep_recording
 from .sources import Cluster, Inputs, Report, Sources, silent
 from .without_runs import remove_answer
@@ -307,6 +307,7 @@ class Steps:
             if self._proposed.needs_cluster:
                 raise
             self._proposed.warnings.append(f"only the manifests were compared: {error}")
+            self._proposed.unread_cluster = UnreadCluster(str(error), exists=not isinstance(error, NoClusterError))
             return False
 
     def claim(self) -> None:

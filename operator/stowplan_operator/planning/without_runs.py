@@ -15,8 +15,10 @@ from stowplan_autoscaling.experiment.storage.directory import claimed
 from stowplan_autoscaling.experiment.storage.writing import write_comparison
 from stowplan_autoscaling.fitting.directory import CURRENT, PROPOSED, SIMULATION_FILE, claim_directory
 from stowplan_autoscaling.fitting.output import DATA
+from stowplan_autoscaling.results.checks import CheckReport
 from stowplan_autoscaling.results.notes import note
 from stowplan_autoscaling.results.review import Review
+from stowplan_autoscaling.spec.gaps import new_gap
 from stowplan_autoscaling.spec.option_terms import WRITTEN_NAME
 
 from .proposal.change import ProposedChange
@@ -24,12 +26,21 @@ from .proposal.change import ProposedChange
 
 def answer_from(proposed: ProposedChange, review: Review) -> ComparisonReport:
     """Return the comparison that a review decides."""
-    report = without_runs(
-        review, proposed.gaps, proposed.warnings, name=WRITTEN_NAME, baseline=CURRENT, candidate=PROPOSED
-    )
+    gaps, warnings = [*proposed.gaps, *proposed.unread_kinds()], []
+    unread = proposed.unread_cluster
+    if unread is not None and unread.exists and proposed.has_checks:
+        gaps.insert(
+            0, new_gap("cluster-not-read", "the cluster could not be read, so only the manifests were compared")
+        )
+        warnings.append(unread.error)
+    elif unread is not None:
+        reason = "only the manifests were compared, because no cluster was read"
+        review = review.with_checks(PROPOSED, CheckReport(name="cluster", result="not-run", reason=reason))
     if proposed.base_warning and review.stage == "static":
-        report = replace(report, notes=(note("input-warning", proposed.base_warning, is_decisive=True),))
-    return concluded(replace(report, rollouts=proposed.rollouts))
+        warnings.append(proposed.base_warning)
+    report = without_runs(review, gaps, proposed.warnings, name=WRITTEN_NAME, baseline=CURRENT, candidate=PROPOSED)
+    notes = tuple(note("input-warning", warning, is_decisive=True) for warning in warnings)
+    return concluded(replace(report, notes=notes, rollouts=proposed.rollouts))
 
 
 def write_answer(proposed: ProposedChange, review: Review, results: str, lock: ExitStack) -> ComparisonReport:

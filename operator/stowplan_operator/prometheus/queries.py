@@ -412,11 +412,19 @@ class Queries:
             Signal.HPA_SETTINGS: self._hpa_settings(window),
             Signal.MEMORY: f"avg by ({_OWNER}, container) ({memory})",
             Signal.PODS: f"count by ({_OWNER}) ({pods})",
+            Signal.READY_PODS: f"count by ({_OWNER}) ({self._owned(self._ready_pods(window), window + 300)})",
             **self._worst_pods(window, step),
             Signal.DOUBLE_SCRAPES: (
                 f"count(count by (namespace, pod, container, id, name) ({self.series(CPU, *_CONTAINERS)}) > 1)"
             ),
         }
+
+    def _ready_pods(self, window: int) -> str:
+        """Return the query for the pods that have been ready for long enough to have a rate of CPU usage."""
+        ready = self.series("kube_pod_status_ready", 'condition="true"')
+        by_condition = f"min_over_time({ready}[{window}s]) == 1 and {ready} and {ready} offset {window}s == 1"
+        since = f"{self._current('kube_pod_status_ready_time', window)} < time() - {window}"
+        return f"max by (namespace, pod) (({by_condition}) or ({since} unless on (namespace, pod) {ready}))"
 
     def summaries(self, span: int) -> dict[Signal, str]:
         """Return the queries that need only one value for each span of several hours."""

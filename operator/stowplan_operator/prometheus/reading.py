@@ -43,7 +43,7 @@ _WIDTHS: Final = {
 _OF_SINGLE_PODS: Final = frozenset({
     Signal.MEMORY, Signal.MEAN_MEMORY, Signal.LARGEST_MEMORY, Signal.PEAK_MEMORY, Signal.MEMORY_LIMITS,
     Signal.MEMORY_PEAKS, Signal.OOM_KILLS, Signal.BUSIEST_CPU, Signal.THROTTLED, Signal.CPU_BURSTS,
-    Signal.REQUESTS_SERVED, Signal.RESETS, Signal.DOUBLE_SCRAPES,
+    Signal.REQUESTS_SERVED, Signal.RESETS, Signal.DOUBLE_SCRAPES, Signal.READY_PODS,
 })  # fmt: skip
 """Only a workload that runs needs these. The sums of all others tell the room, the price and the coverage."""
 

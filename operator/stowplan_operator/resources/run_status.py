@@ -192,6 +192,7 @@ class LastResult(RunResult):
     advice: AdviceStatus | None = option(None, "The advice of spec.run.tune.")
     payback: Payback | None = option(None, "The answer to an undo in spec.change.patches.")
     assumptions: _Lines = parts("What the answer about a change takes for granted.", max_length=MAX_ITEMS)
+    rests_on: str = option("", "The history and the checks that a pass rests on.", max_length=LONGEST_TEXT)
     change_hash: str = option("", "A hash of the spec.change that was answered.", max_length=64)
     unapplied_edits: int | None = option(None, "How many of its edits the live cluster lacked then.", ge=0)
 

@@ -20,6 +20,7 @@ from stowplan_autoscaling.experiment.wording.answer import causes_of
 from stowplan_autoscaling.experiment.wording.changes import change_lines
 from stowplan_autoscaling.experiment.wording.cluster_answer import cluster_findings
 from stowplan_autoscaling.experiment.wording.predictions import prediction
+from stowplan_autoscaling.experiment.wording.rests_on import rests_on
 from stowplan_autoscaling.experiment.wording.side_effects import open_rulings, side_effects
 from stowplan_autoscaling.experiment.wording.verdict import COST_DOUBTS
 from stowplan_autoscaling.results.findings.edits import set_argument
@@ -69,6 +70,8 @@ def summary_of(answer: Answer, *, has_change: bool, is_live: bool = False) -> di
             summary["saving"] = money(_saving(cost.monthly), report.currency)
             if cost.monthly and cost.doubt:
                 summary["saving"] += " (uncertain)"
+        if checked := rests_on(report):
+            summary["restsOn"] = _bounded(checked)
         if report.premises:
             summary["assumptions"] = [_bounded(line) for line in report.premises[:MAX_ITEMS]]
     if has_change:

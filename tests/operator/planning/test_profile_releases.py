@@ -1,6 +1,7 @@
 """A profile is credited with what it saves after releases on both sides, and never with a restart."""
 
 import json
+import shutil
 from copy import deepcopy
 
 import pytest
@@ -90,15 +91,6 @@ def test_a_mixed_change_keeps_what_its_other_part_saves(tmp_path):
     assert "The profile itself" in text
 
 
-def test_quick_says_that_the_saving_is_not_known_and_passes_the_gates(tmp_path):
-    gates = ("--fail-on=harm,not-evaluated", "--max-cost-increase=0")
-    text, report = ask(tmp_path, sparse(), manifests("named", PLACEBO), "--quick", *gates)
-    assert (report.candidates[1].after_releases.obstacle, monthly_difference(report).median) == ("quick", 0)
-    assert "saving is not known" in text
-    assert prediction_of(report, "proposed") is None
-    assert not (tmp_path / "out/releases").exists()
-
-
 def test_a_rollout_that_stalls_on_both_sides_leaves_the_saving_unknown(tmp_path):
     cluster = loose()
     cluster.add(stored("ResourceQuota", "pods", {"hard": {"pods": "8"}}))
@@ -106,6 +98,8 @@ def test_a_rollout_that_stalls_on_both_sides_leaves_the_saving_unknown(tmp_path)
         workload["spec"]["strategy"] = {"type": "RollingUpdate", "rollingUpdate": {"maxSurge": 1, "maxUnavailable": 0}}
     text, report = ask(tmp_path, cluster, manifests("routed", PACKING), "--fail-on=harm,not-evaluated")
     assert report.candidates[1].after_releases.obstacle == "stalled"
+    assert text.startswith("Caution: the profile is not checked, because a rollout of")
+    assert prediction_of(report, "proposed") is None
     assert "Next: make room for a rollout of" in text
     assert "saving is not known" in text
 
@@ -120,12 +114,13 @@ def test_replicas_that_packing_puts_on_one_node_are_a_lasting_side_effect(tmp_pa
 
 def test_releases_are_rehearsed_on_fixed_nodes_too(tmp_path):
     scoring = {**PACKING, "plugins": {**PACKING["plugins"], "score": {"disabled": [{"name": "PodTopologySpread"}]}}}
-    text, _ = ask(tmp_path, Cluster(3).deployment("web", 3), manifests("routed", scoring))
+    text, _ = ask(tmp_path, Cluster(3).deployment("web", 3), manifests("routed", scoring), "--quick")
     assert text.startswith("Caution: all replicas of Deployment shop/web would run on one node")
 
 
 def test_a_rehearsal_can_be_stopped_and_resumed_and_is_left_out_for_too_many_pods(tmp_path, monkeypatch):
-    ask(tmp_path, loose(), manifests("routed", PACKING), "--quick")
+    ask(tmp_path, loose(), manifests("routed", PACKING))
+    shutil.rmtree(tmp_path / "out/releases")
     source, root, finished = str(tmp_path / "out/simulation.yaml"), str(tmp_path / "out"), []
 
     class Counting(Silent):

@@ -28,6 +28,7 @@ from stowplan_autoscaling.experiment.comparison import (
 from stowplan_autoscaling.experiment.confidence.assumptions import notes_of
 from stowplan_autoscaling.experiment.confidence.change_assumptions import change_assumptions
 from stowplan_autoscaling.experiment.confidence.coverage import changes_of, coverage_of
+from stowplan_autoscaling.experiment.confidence.pool_sizes import hidden_maximum_gaps, pool_size_checks
 from stowplan_autoscaling.experiment.confidence.unknown_effects import UnknownEffects
 from stowplan_autoscaling.experiment.executors.cell import Cell
 from stowplan_autoscaling.experiment.idle_requests import with_idle_requests
@@ -123,7 +124,9 @@ def report_of(
     differences = _differences(plan, metrics, costed, costings, own, defaults)
     review = review_of(whole, changed)
     if review is not None:
-        review = with_rollouts(review, whole, changed, without_restarts(plan, costings, found))
+        review = with_rollouts(review, plan, changed, without_restarts(plan, costings, found))
+        for name, costing in costings.items():
+            review = review.with_checks(name, *pool_size_checks(plan.loaded[name], costing.evidence))
         review = plan.peak.with_checks(with_release_harms(review, filter(None, rehearsals.values())))
         checked = [*rulings_of(review), *plan.peak.rulings, *_side_effects_of_releases(costings), *checked]
     decisions = _decisions(plan, changed, costed, differences, defaults, by_name, checked, backtest, costings)
@@ -160,6 +163,7 @@ def report_of(
                 *unknown.gaps.get(name, ()),
                 *transition_gaps(plan.loaded[name], runs[name], runs[plan.baseline]),
                 *rehearsal_gaps(whole, name),
+                *hidden_maximum_gaps(plan.loaded[name], costings[name].evidence),
                 *plan.peak.gaps.get(name, ()),
             ]
             for name in changed

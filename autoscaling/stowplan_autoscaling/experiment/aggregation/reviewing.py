@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Iterable, Iterator, Mapping, Sequence
+from dataclasses import replace
 from typing import TYPE_CHECKING
 
 import msgspec
@@ -24,6 +25,7 @@ from stowplan_autoscaling.experiment.confidence.coverage import report_of
 from stowplan_autoscaling.experiment.judging.judge import static_rulings
 from stowplan_autoscaling.experiment.judging.later_cost import beside_replay, cost_rulings
 from stowplan_autoscaling.inputs.errors import InputError
+from stowplan_autoscaling.results.checks import CheckReport
 from stowplan_autoscaling.results.coverage import ChangeCoverage, Coverage
 from stowplan_autoscaling.results.report import KUBERNETES
 from stowplan_autoscaling.results.review import ObjectChange, RebuiltComparison, RehearsedRollout, Review, count_edits
@@ -79,6 +81,8 @@ def with_rollouts(review: Review, plan: Plan, changed: Mapping[str, Changes], fo
 
     if not plan.rehearses or any(cell not in found for cell in plan.cells):
         return review
+    # A small run may have fewer seeds than the whole cluster would.
+    plan = replace(plan.whole, cells=plan.cells)
     releases = {
         cell.candidate: Releases(plan.loaded[cell.candidate], found[cell].footprints or {})
         for cell in plan.cells
@@ -100,6 +104,8 @@ def with_rollouts(review: Review, plan: Plan, changed: Mapping[str, Changes], fo
                 at_recorded_peaks = rebuilt_at_recorded_peaks(plan, name, changes)
                 plan.rehearsed[inputs] = at_recorded_peaks or rebuilt_findings(before, after, changes)
             rollouts = plan.rehearsed[inputs]
+            check = CheckReport(name="rollouts", checked=rollouts.rehearsed, left_out=len(rollouts.skipped))
+            review = review.with_checks(name, check)
             findings += rollouts.hanging
             slowed += [*dropped_replicas(before, after, review.diff_of(name)), *rollouts.slowed]
             compared += rollouts.compared

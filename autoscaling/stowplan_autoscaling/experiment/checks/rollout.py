@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Collection, Iterable, Iterator, Mapping, Sequence
 from contextlib import suppress
+from itertools import chain, zip_longest
 from typing import TYPE_CHECKING, Final, NamedTuple
 
 from msgspec.structs import replace
@@ -32,6 +33,7 @@ from stowplan_autoscaling.results.review import (
 from stowplan_autoscaling.spec.gaps import missing_node_gap, new_gap
 from stowplan_autoscaling.spec.recording import Gap
 from stowplan_scheduler.objects import Affinity, claim_keys
+from stowplan_scheduler.quantity import parse_quantity
 from stowplan_scheduler.resources import pod_requests
 
 from .failures import failed_check
@@ -66,6 +68,7 @@ class RolloutFindings(NamedTuple):
     compared: Sequence[RehearsedRollout] = ()
     rebuilt: RebuiltComparison | None = None
     """Set if the rollouts ran on the rebuilt cluster. Workloads that lack pods there count as `hanging`."""
+    rehearsed: int = 0
 
 
 class Releases:
@@ -153,7 +156,7 @@ def rollout_findings(
     """
     old_cluster, new_cluster = clusters
     affected = _affected(after, changed, scopes)
-    names = affected[:_MOST_REHEARSED]
+    names = _to_rehearse(affected, before, after)
     rehearsed = after.rehearse(names, new_cluster)
     holdups = {name: holdup for name, holdup in rehearsed.items() if holdup}
     # The same rollouts in the same order, since each one moves pods.
@@ -166,7 +169,8 @@ def rollout_findings(
     if has_less_room:
         is_namespaced = bool(scopes) and "" not in scopes
         gaps += pending_sidecars(after.loaded.written, scopes if is_namespaced else None)
-    findings = RolloutFindings([], [], skipped=affected[_MOST_REHEARSED:], unfinished=unfinished, gaps=gaps)
+    skipped = [name for name in affected if name not in names]
+    findings = RolloutFindings([], [], skipped=skipped, unfinished=unfinished, gaps=gaps, rehearsed=len(rehearsed))
     placeholders = placeholders_of(after.loaded)
     for name, holdup in holdups.items():
         # On which node the new pod of an unchanged workload lands is chance, unless it has only one today.
@@ -272,6 +276,34 @@ def _affected(after: Releases, changed: Sequence[str], scopes: Collection[str]) 
         if workload.namespace in with_quota or not _gets_a_new_node(workload, after.loaded)
     ]
     return [workload.described for workload in sorted(affected, key=risk, reverse=True)]
+
+
+def _to_rehearse(affected: list[str], before: Releases, after: Releases) -> list[str]:
+    """Return the first of the affected workloads, and those with the largest pods by each bounded resource."""
+    if len(affected) <= _MOST_REHEARSED:
+        return affected
+    old, new = _caps(before.loaded), _caps(after.loaded)
+    namespaces = {quota.described: quota.namespace for quota in after.loaded.of("ResourceQuota")}
+    lowered = [cap for cap, amount in new.items() if is_lower(amount, old.get(cap))]
+    rankings = []
+    # Any node bounds the memory, and `affected` is ordered by CPU.
+    for owner, resource in [*(lowered or new), ("", "memory")]:
+        bounded = (name for name in affected if namespaces.get(owner) in {None, after.workloads[name].namespace})
+        sizes = {name: (_pod_size(after.workloads[name], resource), after.peaks.get(name, 0)) for name in bounded}
+        rankings.append(sorted(sizes, key=sizes.__getitem__, reverse=True))
+    largest = list(dict.fromkeys(filter(None, chain(*zip_longest(*rankings)))))
+    room = max(_MOST_REHEARSED // 2, len(lowered))
+    chosen = list(dict.fromkeys([*largest[:room], *affected]))[:_MOST_REHEARSED]
+    return [name for name in affected if name in chosen]
+
+
+def _pod_size(workload: Manifest, resource: str) -> float:
+    """Return what one pod counts against a cap such as memory or limits.cpu."""
+    pod = pod_of({}, template_of(workload)["spec"])
+    if resource.startswith("limits."):
+        limits = (container.resources.limits or {} for container in pod.spec.containers)
+        return float(sum(parse_quantity(limit.get(resource.removeprefix("limits."), 0)) for limit in limits))
+    return pod_requests(pod, use_status=False, pod_level=True).get(resource.removeprefix("requests."), 0)
 
 
 def _surges(workload: Manifest) -> bool:

@@ -8,6 +8,7 @@ from typing import TYPE_CHECKING, Final
 from stowplan_autoscaling.diff.effects import Changes, changes_between
 from stowplan_autoscaling.diff.headroom import without_unused_headroom
 from stowplan_autoscaling.diff.memory_metrics import off_memory
+from stowplan_autoscaling.diff.unread_kinds import unread_gaps
 from stowplan_autoscaling.experiment.amounts import percent
 from stowplan_autoscaling.loading.changed_fields import is_running
 from stowplan_autoscaling.results.backtest import Backtest, BacktestFigure
@@ -80,9 +81,12 @@ def coverage_of(
             *_frozen(change, plan.first, loaded),
             *_unknown_load(loaded),
             *_unknown_usage(change, loaded),
+            *_incomplete_usage(changes[name], plan.first, loaded),
             *(gap for gap in limit_gaps(plan.first, loaded) if gap not in plan.peak.milder_gaps.get(name, ())),
             *job_limit_gaps(change, plan.first, loaded),
         ]
+        if not any(map(change.is_affected_by, loaded.missing_kinds.values())):
+            own += unread_gaps(loaded.missing_kinds, change.records)
         decisive = [*backtest.decisive_totals, *backtest.workloads] if backtest else []
         poor = poorly_fitted([each for each in figures if each in decisive], plan.first)
         misfits = [figure for figure in poor if figure.name in change.affected]
@@ -261,6 +265,18 @@ def _unknown_usage(change: Changes, loaded: LoadedSimulation) -> Iterator[Gap]:
                 remedy=f"plan with a Prometheus that has {series}" + field_advice(", or add the usage to spec.demand"),
                 workloads=names,
             )
+
+
+def _incomplete_usage(change: Changes, before: LoadedSimulation, after: LoadedSimulation) -> Iterator[Gap]:
+    """Yield a gap for the workloads that lose capacity, although much of their usage is missing."""
+    from stowplan_autoscaling.experiment.capacity.cuts import cuts_of
+
+    for gap in before.gaps:
+        if gap.code != "usage-incomplete":
+            continue
+        if names := sorted(cuts_of(before, after, change).workloads.intersection(gap.workloads)):
+            reason = f"over a fifth of the usage of {some_of(names, 2)} was not recorded, so the load may be higher"
+            yield new_gap("usage-unknown", reason, remedy=gap.remedy, workloads=names, bears_on="Always")
 
 
 def _backtest_of(change: Changes, backtest: Backtest | None) -> list[BacktestFigure]:

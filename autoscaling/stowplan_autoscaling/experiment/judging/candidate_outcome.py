@@ -16,7 +16,9 @@ from stowplan_autoscaling.experiment.comparison import (
     SideEffectReport,
 )
 from stowplan_autoscaling.results.backtest import Backtest
+from stowplan_autoscaling.results.checks import CheckReport
 
+from .needed_checks import checks_of
 from .no_effect import no_effect
 from .side_effects import side_effects_of
 from .stated_cost import earlier_cost_choice, gated_rises, stated_cost
@@ -56,11 +58,11 @@ def _decided(subject: Subject) -> CandidateOutcome:
     name = subject.candidate.name
     ranks = (rank for rank in subject.report.verdict.ranking if rank.candidate == name)
     rank = next(ranks, Rank(candidate=name, status="no results"))
-    side_effects = side_effects_of(subject)
+    side_effects, checks = side_effects_of(subject), checks_of(subject)
     word = _objection(subject, rank)
     cautions: tuple[CautionKind, ...] = ()
     if word is None:
-        cautions = tuple(_cautions(subject, side_effects))
+        cautions = tuple(_cautions(subject, side_effects, checks))
         word = "Caution" if cautions else "No harm found"
     return CandidateOutcome(
         word=word,
@@ -69,6 +71,7 @@ def _decided(subject: Subject) -> CandidateOutcome:
         cautions=cautions,
         gated_statuses=tuple(dict.fromkeys(_gated_statuses(subject, rank))),
         gated_rises=tuple(gated_rises(subject)),
+        checks=checks,
     )
 
 
@@ -89,9 +92,13 @@ def _objection(subject: Subject, rank: Rank) -> OutcomeWord | None:
     return None
 
 
-def _cautions(subject: Subject, side_effects: Sequence[SideEffectReport]) -> Iterator[CautionKind]:
+def _cautions(
+    subject: Subject, side_effects: Sequence[SideEffectReport], checks: Sequence[CheckReport]
+) -> Iterator[CautionKind]:
     if any(effect.lasts for effect in side_effects):
         yield "side-effect"
+    if any(check.is_caution for check in checks):
+        yield "unchecked"
     if not subject.has_run:
         return
     backtest = subject.report.backtest

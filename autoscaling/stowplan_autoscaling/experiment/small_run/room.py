@@ -10,6 +10,7 @@ from typing import TYPE_CHECKING, Final
 import numpy as np
 
 from stowplan_autoscaling.experiment.checks.static import may_run
+from stowplan_autoscaling.experiment.confidence.pool_sizes import has_unknown_maximum
 from stowplan_autoscaling.experiment.measures.footprints import amounts_of
 from stowplan_autoscaling.experiment.measures.pool_use import is_autoscaled, runs_on_every_node
 from stowplan_autoscaling.experiment.measures.run_tables import Floats
@@ -138,6 +139,8 @@ class SpareCapacity:
     def _nodes_of(self, pool: Pool) -> NodeSet:
         nodes = {name: self._nodes[name] for name in pool.given if name in self._nodes}
         most_nodes = min(np.inf if pool.spec.max is None else pool.spec.max, len(nodes) + self._spare_nodes(pool))
+        if has_unknown_maximum(pool, self._loaded):
+            most_nodes = len(nodes)
         sizes = [amounts_of(machine.allocatable) for machine in pool.types]
         ceiling = np.full(4, np.inf) if np.isinf(most_nodes) else most_nodes * np.min(sizes, axis=0)
         for resource, text in pool.spec.limits.items():

@@ -39,9 +39,10 @@ from .manifests_answer import is_about_manifests, manifests_answer, of_new_insta
 from .narrowing import narrowed
 from .next_step import Correction, next_step
 from .payback import payback_blocks
-from .peaks import most_replicas_sentence, replayed_sentences, week_sentence
+from .peaks import most_replicas_sentence, week_sentence
 from .predictions import failed_checks
 from .repeating import Asked, command_with_change
+from .rests_on import rests_on
 from .side_effects import open_rulings
 from .sizes import alternative_blocks, comparison_blocks
 from .transitions import transition_blocks
@@ -179,7 +180,7 @@ def _change_blocks(
         correction = correction._replace(edits=edits_by_command.get(correction.command, ()))
     objections = [*harm, *_open_questions(report, verdict, subjects)]
     change, figures = change_blocks(report, details=details), _figures(report, subjects, details=details)
-    figures.append(Paragraph(f"{replayed_sentences(report)} {week_sentence(report)}".strip(), is_apart=True))
+    figures.append(Paragraph(f"{rests_on(report, verdict.told)} {week_sentence(report)}".strip(), is_apart=True))
     change.append(Paragraph(most_replicas_sentence(report)))
     # Of several alternatives, the table is the answer.
     blocks: list[Block] = [*change, *objections, *figures] if len(subjects) == 1 else [*figures, *change, *objections]

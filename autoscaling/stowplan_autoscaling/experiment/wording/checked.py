@@ -73,7 +73,7 @@ def effect_blocks(report: ComparisonReport, subjects: Sequence[Subject], verdict
 
 def doubt_blocks(report: ComparisonReport, subjects: Sequence[Subject]) -> list[Listing]:
     """Return the list "Not certain", and a folded one of all else that the answer rests on."""
-    notes = [note for note in parts.notes_of(report) if note.is_decisive]
+    notes = [note for note in parts.notes_of(report) if note.is_decisive and note.code != "rollouts"]
     warnings = [note.sentences for note in notes if note.code == "input-warning"]
     premises = [note.sentences for note in notes if note.code != "input-warning"]
     backtest, scope = "", scope_sentence(report) if report.seeds else ""

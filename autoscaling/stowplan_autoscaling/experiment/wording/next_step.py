@@ -8,7 +8,7 @@ from dataclasses import replace
 from typing import Final, NamedTuple
 
 from stowplan_autoscaling.experiment.comparison import ComparisonReport
-from stowplan_autoscaling.experiment.judging.candidate_outcome import shrunk_at_assumed_load
+from stowplan_autoscaling.experiment.judging.candidate_outcome import candidate_outcome, shrunk_at_assumed_load
 from stowplan_autoscaling.experiment.judging.stated_cost import deciding_releases
 from stowplan_autoscaling.experiment.judging.subject import Subject
 from stowplan_autoscaling.inputs.keys import Key
@@ -222,6 +222,8 @@ def _how_to_apply(subject: Subject, diff: Sequence[ObjectChange], asked: Asked, 
     report, name = subject.report, subject.candidate.name
     patches = asked.patches.get(name)
     start = "if you accept all effects above, apply" if outcome_of(subject) is Outcome.CAUTION else "apply"
+    if remedy := next((check.remedy for check in candidate_outcome(subject).checks if check.remedy), ""):
+        start = f"{remedy}. Then, {start}"
     if parts.has_manifests_alone(report):
         edit = f"the patches in {patches.folder}" if patches and not asked.files else "the change"
         return f"{start} {edit} to your manifests. If they already run in a cluster, plan it there first", ""

@@ -11,6 +11,7 @@ from msgspec.structs import replace
 from stowplan_autoscaling.experiment.amounts import counted, money, share_of
 from stowplan_autoscaling.experiment.comparison import CandidateReport, ComparisonReport, Difference
 from stowplan_autoscaling.experiment.judging.case import LEAST_SAVING
+from stowplan_autoscaling.experiment.judging.needed_checks import why_unknown
 from stowplan_autoscaling.experiment.judging.statistics import Weight, weigh
 from stowplan_autoscaling.experiment.judging.subject import Subject
 from stowplan_autoscaling.inputs.formats.amounts import HOURS_PER_MONTH
@@ -18,7 +19,6 @@ from stowplan_autoscaling.results.undo import UndoReport
 from stowplan_autoscaling.text.blocks import Block, Cell, Listing, Paragraph
 
 from . import parts
-from .profiles import why_unknown
 from .verdict import Verdict
 
 _MONTH: Final = HOURS_PER_MONTH * 3600

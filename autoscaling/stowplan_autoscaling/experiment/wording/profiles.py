@@ -8,22 +8,13 @@ from msgspec.structs import replace
 
 from stowplan_autoscaling.experiment.amounts import counted, money, share_of
 from stowplan_autoscaling.experiment.comparison import CandidateReport, ComparisonReport, Difference
+from stowplan_autoscaling.experiment.judging.needed_checks import why_unknown
 from stowplan_autoscaling.experiment.judging.stated_cost import (
     deciding_releases,
 )
 from stowplan_autoscaling.results.releases import ONCE_REPLACED, AfterReleases, ReleasedState
-from stowplan_autoscaling.text.terms import Term
 
 _MONTHLY: Final = "costPerMonth"
-
-
-def why_unknown(effect: AfterReleases) -> str:
-    """Return a clause on why the releases do not tell what a profile saves."""
-    if effect.obstacle == "quick":
-        return "--quick rehearses no rollouts"
-    if effect.obstacle == "too-many-pods":
-        return f"the rollouts of so many pods are rehearsed only with {Term.SEEDS}"
-    return f"a rollout of {effect.stalled} does not finish"
 
 
 def has_own_nodes(candidate: CandidateReport) -> bool:
@@ -62,7 +53,7 @@ def _after_releases(report: ComparisonReport, candidate: CandidateReport) -> Rel
 def no_saving_sentences(effect: AfterReleases) -> str:
     """Return the headline's sentences about a change of scheduling that does not clearly change the cost."""
     if effect.obstacle:
-        return _unknown(effect)
+        return "The profile's saving is not known."
     if effect.places_pods:
         return f"The profile makes room for Pending pods, {ONCE_REPLACED}. It shows no clear saving."
     return f"No clear saving, even after rollouts. {_freed(effect)}".strip()

@@ -234,6 +234,8 @@ def _worst_caution(subject: Subject) -> str:
     worst = candidate_outcome(subject).cautions[0]
     if worst == "side-effect":
         return next(effect.clause for effect in side_effects(subject) if effect.lasts)
+    if worst == "unchecked":
+        return next(check.reason for check in candidate_outcome(subject).checks if check.is_caution)
     if worst == "poor-replay":
         return parts.far_off(subject.report.backtest)
     if worst == "assumed-load":

@@ -10,7 +10,7 @@ import msgspec
 from stowplan_autoscaling.inputs import config_maps
 from stowplan_autoscaling.inputs.managed_schedulers import provider_of
 from stowplan_autoscaling.spec.gaps import Notices, new_gap
-from stowplan_autoscaling.spec.recording import BearsOn
+from stowplan_autoscaling.spec.recording import BearsOn, Gap
 from stowplan_autoscaling.text.one_line import one_line
 
 from .kinds import Role, is_event, kind_of
@@ -70,16 +70,26 @@ class ClusterSettings:
     def report(self, notices: Notices) -> None:
         """Report the kinds that the snapshot is known to lack."""
         if forbidden := self.data(config_maps.SNAPSHOT).get(config_maps.FORBIDDEN):
-            listed = forbidden.replace(",", ", ")
-            reason = (
-                f"the snapshot lacks {listed}, because RBAC forbade listing them: the run does not see these objects"
-            )
-            notices.gap(new_gap("kind-forbidden", reason, bears_on=_bearing(*forbidden.split(","))))
+            notices.gap(_forbidden_gap(*forbidden.split(",")))
         if missing := self.data(config_maps.SNAPSHOT).get(config_maps.MISSING_EVENTS):
             notices.warn(one_line(missing))
-        for resource, answer in unlisted_in(self.data(config_maps.SNAPSHOT)).items():
+        notices.gap(*(gap for gap in self.missing_kinds().values() if gap.code == "kind-unlisted"))
+
+    def missing_kinds(self) -> dict[str, Gap]:
+        """Return a gap for each resource that could not be listed."""
+        data = self.data(config_maps.SNAPSHOT)
+        forbidden = filter(None, data.get(config_maps.FORBIDDEN, "").split(","))
+        gaps = {resource: _forbidden_gap(resource) for resource in forbidden}
+        for resource, answer in unlisted_in(data).items():
             reason = f"the snapshot lacks {resource}, because the API server failed to list them ({answer})"
-            notices.gap(new_gap("kind-unlisted", reason, bears_on=_bearing(resource)))
+            gaps[resource] = new_gap("kind-unlisted", reason, bears_on=_bearing(resource))
+        return gaps
+
+
+def _forbidden_gap(*resources: str) -> Gap:
+    listed = ", ".join(resources)
+    reason = f"the snapshot lacks {listed}, because RBAC forbade listing them"
+    return new_gap("kind-forbidden", reason, bears_on=_bearing(*resources))
 
 
 def _bearing(*missing: str) -> BearsOn:

@@ -12,9 +12,10 @@ from copy import deepcopy
 from dataclasses import dataclass, replace
 from functools import cached_property
 from pathlib import Path
-from typing import TYPE_CHECKING, Final
+from typing import TYPE_CHECKING, Final, NamedTuple
 
 from stowplan_autoscaling.diff.manifests import Diff, Entry
+from stowplan_autoscaling.diff.unread_kinds import unread_gaps
 from stowplan_autoscaling.diff.view import by_importance
 from stowplan_autoscaling.ecosystem.real_names import converted_among
 from stowplan_autoscaling.edits.edit import ObjectEdit, written_key
@@ -26,6 +27,7 @@ from stowplan_autoscaling.inputs.documents import with_few_skips
 from stowplan_autoscaling.inputs.errors import InputError, shown
 from stowplan_autoscaling.inputs.formats.sources import STDIN
 from stowplan_autoscaling.loading.schedulers.running import running_schedulers
+from stowplan_autoscaling.loading.schema.cluster_settings import ClusterSettings
 from stowplan_autoscaling.loading.schema.kinds import check_spelling
 from stowplan_autoscaling.results.review import ObjectChange, Review, Stage, StaticFinding, count_edits
 from stowplan_autoscaling.spec.errors import some_of
@@ -86,6 +88,13 @@ class Proposal:
         return [word for option, values in repeated.items() for value in values for word in (option, value)]
 
 
+class UnreadCluster(NamedTuple):
+    """Why no cluster was read. It `exists` if one was named or found."""
+
+    error: str
+    exists: bool
+
+
 class ProposedChange:
     """This class reads and checks the files of a proposal, which needs no cluster. Raises InputError.
 
@@ -113,6 +122,7 @@ class ProposedChange:
         """The running Jobs that KEDA would delete."""
         self.base_warning = ""
         """The one of the warnings that names the objects which were taken from the base."""
+        self.unread_cluster: UnreadCluster | None = None
         self._has_namespaces = False
         self._needs_run = bool(proposal.migrate or not proposal.base)
         self._cluster: Sequence[Object] = ()
@@ -241,6 +251,14 @@ class ProposedChange:
     def gaps(self) -> list[Gap]:
         """Return the gaps of the changes that no run applies. The loader finds those of the others."""
         return gaps_of(entry for entry in self._entries if not entry.is_simulated)
+
+    def unread_kinds(self) -> list[Gap]:
+        """Return a gap for each kind that the checks of the change read, and that could not be listed."""
+        settings = ClusterSettings()
+        for value in self._cluster:
+            if value["kind"] == "ConfigMap":
+                settings.take(value, "ConfigMap", "v1")
+        return unread_gaps(settings.missing_kinds(), [record for entry in self._entries for record in entry.records])
 
     @property
     def rollouts(self) -> tuple[str, ...]:
