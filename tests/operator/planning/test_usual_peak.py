@@ -232,7 +232,7 @@ def test_a_cut_on_one_day_of_history_is_a_caution_that_fails_no_gate(tmp_path, l
     edit = f"--set=deploy/web:memoryLimit={limit}"
     text = " ".join(invoke("plan", "--quick", *options, edit, "--fail-on=harm,worse,not-evaluated").stdout.split())
     assert text.startswith(word)
-    assert "25 hours of history" in text
+    assert "24 hours of history" in text
 
 
 @pytest.mark.parametrize(

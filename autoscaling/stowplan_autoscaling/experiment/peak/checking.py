@@ -75,7 +75,8 @@ class PeakCheck:
             return self._without_history(self._levels, self._cuts)
         found = self._replayed(self._cuts, None)
         for doubt in Doubt:
-            found.add(self._in_doubt(found.without_harm(self._cuts), doubt))
+            readings = self._whole_readings if found.is_of_cluster else self._readings
+            found.add(self._in_doubt(readings, found.without_harm(self._cuts), doubt))
         if not self._levels.has_week:
             found.add(self._without_history(self._levels, found.without_harm(self._cuts)))
         levels = self._whole_readings.recorded if found.is_of_cluster else self._levels
@@ -124,18 +125,18 @@ class PeakCheck:
         found.is_of_cluster = True
         return found
 
-    def _in_doubt(self, candidates: Collection[str], doubt: Doubt) -> PeakFindings:
-        """Return the gaps of the cuts that do harm at a peak which may not come again."""
-        levels, workloads = self._readings.with_doubt(doubt)
-        # The neighbours' single peaks are not known until the whole cluster is read.
-        if not (workloads or levels.counts_single_peaks) or not (
-            cut := [name for name in candidates if self._cuts[name]]
-        ):
+    def _in_doubt(self, readings: Readings, candidates: Collection[str], doubt: Doubt) -> PeakFindings:
+        """Return the gaps of the candidates that do harm at a peak which may not come again."""
+        levels, workloads = readings.with_doubt(doubt)
+        # The neighbours' single peaks may not have been read yet.
+        if not workloads and not levels.counts_single_peaks:
             return PeakFindings()
-        found = self._replayed(cut, doubt)
+        if doubt is Doubt.CAME_ONCE:
+            candidates = [name for name in candidates if self._cuts[name]]
+        found = self._replayed(candidates, doubt) if candidates else PeakFindings()
         harmed: dict[str, dict[str, Gap]] = {}
         for harm in found.harms:
-            harmed.setdefault(harm.candidate, {}).setdefault(harm.workload, self._readings.gap(doubt, harm))
+            harmed.setdefault(harm.candidate, {}).setdefault(harm.workload, readings.gap(doubt, harm))
         for name, gaps in harmed.items():
             found.gaps[name] = [*gaps.values(), *found.gaps[name]]
         found.rulings, found.checks, found.harms, found.causes, found.notes = [], [], [], {}, []

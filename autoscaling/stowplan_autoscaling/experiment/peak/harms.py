@@ -9,7 +9,6 @@ from typing import TYPE_CHECKING, Final
 import numpy as np
 from msgspec.structs import replace
 
-from stowplan_autoscaling.experiment.amounts import counted
 from stowplan_autoscaling.experiment.peak_findings import PeakFindings, PeakHarm
 from stowplan_autoscaling.experiment.wording.answer import causes_of
 from stowplan_autoscaling.experiment.wording.predictions import check_prediction, in_words, prediction
@@ -22,7 +21,7 @@ from stowplan_autoscaling.spec.measures import family_of
 from stowplan_autoscaling.text.terms import Term
 
 from .choosing import lower_memory_limits
-from .levels import CLEARLY_MORE, DAY, HOUR, STEP, WEEK, unpacked
+from .levels import CLEARLY_MORE, HOUR, STEP, WEEK, steps_by_day, unpacked
 
 if TYPE_CHECKING:
     from stowplan_autoscaling.demand.series import Floats
@@ -107,10 +106,11 @@ class RunReader:
                 if known == gap or not self._high_steps(level, at).any():
                     continue
                 found.milder_gaps[name].append(known)
-            found.gaps[name].append(_dated(gap, at))
+            found.gaps[name].append(_dated(gap, self._levels.when(self._high_steps(level, at), at)))
         for missing in (gap for gap in stated if gap.code == "node-not-simulated"):
             gap = new_gap(missing.code, missing.reason, remedy=missing.remedy, workloads=missing.workloads)
-            found.gaps[name].append(_dated(gap, self._lending.times_of(next(iter(gap.workloads), "")).cpu))
+            at = self._lending.times_of(next(iter(gap.workloads), "")).cpu
+            found.gaps[name].append(_dated(gap, f"on {day_and_time(at)}"))
         return found
 
     def _harm(self, harm: Ruling) -> PeakFindings:
@@ -161,25 +161,14 @@ class RunReader:
         lowest = float(np.nanmin(level))
         return level >= lowest + _AS_HIGH * (top - lowest)
 
-    def _steps_by_day(self, is_high: Steps) -> list[int]:
-        # Each day begins at the quietest time, or a peak that lasts across midnight would count twice.
-        first = is_high.reshape(-1, DAY // STEP).sum(axis=0).argmin()
-        days = (np.flatnonzero(is_high) - first) // (DAY // STEP)
-        return list(np.unique(days, return_counts=True)[1])
-
-    def _how_often(self, is_high: Steps) -> str:
-        levels = self._levels
-        days = max(round((levels.window_end - levels.times[levels.has_data][0]) / DAY), 1)
-        return f"on {min(len(self._steps_by_day(is_high)), days)} of the last {counted(days, 'day')}"
-
     def _load_sentences(self, is_high: Steps) -> tuple[str, ...]:
-        return (f"The load was about that high {self._how_often(is_high)}.",) if is_high.any() else ()
+        return (f"The load was about that high {self._levels.how_often(is_high)}.",) if is_high.any() else ()
 
     def _memory_sentences(self, container: str, used: float, is_high: Steps) -> tuple[str, ...]:
-        longest = in_words(STEP * max(self._steps_by_day(is_high)))
+        longest = in_words(STEP * max(steps_by_day(is_high)))
         return (
             f"Its container {container} used {ceil(used / 2**20)}Mi then.",
-            f"It was above the new limit {self._how_often(is_high)}, for up to {longest} a day.",
+            f"It was above the new limit {self._levels.how_often(is_high)}, for up to {longest} a day.",
             "The kills would go on for that long, unless a restart frees the memory.",
         )
 
@@ -196,5 +185,5 @@ class RunReader:
             yield note("released-since-peak", since, remedy=remedy, is_decisive=True)
 
 
-def _dated(gap: Gap, at: int) -> Gap:
-    return gap.model_copy(update={"reason": f"on {day_and_time(at)}, {gap.reason}", "bears_on": "Always"})
+def _dated(gap: Gap, when: str) -> Gap:
+    return gap.model_copy(update={"reason": f"{when}, {gap.reason}", "bears_on": "Always"})

@@ -12,9 +12,10 @@ import msgspec
 import numpy as np
 from numpy.typing import NDArray
 
+from stowplan_autoscaling.experiment.amounts import counted
 from stowplan_autoscaling.inputs.errors import InputError
 from stowplan_autoscaling.kernel import SECOND
-from stowplan_autoscaling.results.usual_peak import NoPeakReason
+from stowplan_autoscaling.results.usual_peak import NoPeakReason, day_and_time
 
 if TYPE_CHECKING:
     from stowplan_autoscaling.demand.series import Floats
@@ -102,13 +103,15 @@ class Levels(msgspec.Struct, kw_only=True, dict=True):
                 has_pods |= replicas > 0
             else:
                 has_usage |= ~np.isnan(unpacked(next(iter(own.memory.values()), b"")))
-        by_hour = (has_usage | (has_replicas & ~has_pods)).reshape(-1, HOUR // STEP)
-        return np.repeat(by_hour.any(axis=1), HOUR // STEP)
+        is_recorded = has_usage | (has_replicas & ~has_pods)
+        by_hour = is_recorded.reshape(-1, HOUR // STEP).any(axis=1)
+        steps: Steps = np.repeat(by_hour, HOUR // STEP) & np.logical_or.accumulate(is_recorded)
+        return steps
 
     @property
     def hours(self) -> int:
         """How many hours have data."""
-        return int(self.has_data.sum()) * STEP // HOUR
+        return round(int(self.has_data.sum()) * STEP / HOUR)
 
     @property
     def has_week(self) -> bool:
@@ -158,6 +161,16 @@ class Levels(msgspec.Struct, kw_only=True, dict=True):
             window_at=int(times[window]),
         )
 
+    def how_often(self, is_high: Steps) -> str:
+        """Return a phrase such as "on 10 of the last 14 days"."""
+        days = max(round((self.window_end - self.times[self.has_data.argmax()]) / DAY), 1)
+        return f"on {min(len(steps_by_day(is_high)), days)} of the last {counted(days, 'day')}"
+
+    def when(self, is_high: Steps, at: int) -> str:
+        """Return a phrase with the day and time of a peak, and how often it came if that was more than once."""
+        day = f"on {day_and_time(at)}"
+        return f"{self.how_often(is_high)}, as {day}" if len(steps_by_day(is_high)) > 1 else day
+
     def recurring(self, level: bytes) -> Floats:
         """Return a level without what came only once, or has ended."""
         values = unpacked(level)
@@ -183,6 +196,14 @@ class Levels(msgspec.Struct, kw_only=True, dict=True):
         if not is_known.any():
             return np.zeros(len(times))
         return np.interp(times, times[is_known], level[is_known], left=self.peaks(level).window)
+
+
+def steps_by_day(is_high: Steps) -> list[int]:
+    """Return the number of high steps of each day that has any."""
+    # Each day begins at the quietest time, or a peak that lasts across midnight would count twice.
+    first = is_high.reshape(-1, DAY // STEP).sum(axis=0).argmin()
+    days = (np.flatnonzero(is_high) - first) // (DAY // STEP)
+    return list(np.unique(days, return_counts=True)[1])
 
 
 def packed(level: Floats) -> bytes:

@@ -49,14 +49,19 @@ def shared_bound_gaps(levels: Levels, cuts: Cuts) -> Iterator[Gap]:
             for pods in groups
             if pods.namespace == namespace
         ]
-        yield from _gaps(levels, charges, bound, f"the new {resource} quota of {namespace}")
+        yield from _gaps(levels, charges, bound, f"the new {resource} quota of {namespace} allows")
     for pool in sorted(cuts.pools):
-        shares = [
-            (pods, room.share(pods.size, _places(room, cuts, pods)))
+        sharers = [
+            pods
             for pods in groups
             if pool in _places(old_room, cuts, pods) and not runs_on_every_node(pods.workload or "")
         ]
-        yield from _gaps(levels, shares, 1.0, f"the change of the pool {pool}")
+        old, new = (
+            [(pods, side.share(pods.size, _places(side, cuts, pods))) for pods in sharers] for side in (old_room, room)
+        )
+        # The shares are estimates. What really ran did fit the old bound.
+        fitted = levels.peaks(sum((share * pods.counts for pods, share in old), np.zeros(len(levels.times))).round(6))
+        yield from _gaps(levels, new, max(fitted.usual, 1.0), f"the change leaves in the pool {pool}")
 
 
 def _places(room: Room, cuts: Cuts, pods: _Pods) -> set[str]:
@@ -84,7 +89,7 @@ def _gaps(levels: Levels, amounts: Iterable[tuple[_Pods, float]], bound: float, 
     if peaks.usual > bound and (own.is_above_window or (own.usual > own.window and peaks.window <= bound)):
         step = np.searchsorted(levels.times, peaks.usual_at)
         largest = max(by_name, key=lambda name: by_name[name][step])
-        yield unreplayed_gap(levels, peaks.usual_at, f"{largest} needed more room than {subject} leaves")
+        yield unreplayed_gap(levels, total > bound, peaks.usual_at, f"{largest} needed more room than {subject}")
 
 
 def _pods_of(levels: Levels, cuts: Cuts, old_room: Room, room: Room) -> Iterator[_Pods]:

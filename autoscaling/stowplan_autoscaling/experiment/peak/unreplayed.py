@@ -17,9 +17,10 @@ from stowplan_autoscaling.text.terms import Term
 from stowplan_scheduler.timestamps import format_time
 
 from .choosing import lower_maximum, lower_memory_limits
-from .levels import CLEARLY_MORE, DAY, HOUR, STEP, WEEK, Levels, Peaks, unpacked
+from .levels import CLEARLY_MORE, DAY, HOUR, STEP, WEEK, Levels, Steps, unpacked
 
 if TYPE_CHECKING:
+    from stowplan_autoscaling.demand.series import Floats
     from stowplan_autoscaling.experiment.capacity.scaling import Scaling
     from stowplan_autoscaling.spec.recording import Gap
 
@@ -28,10 +29,10 @@ _LEAST_CORES: Final = 0.1
 
 
 class _Limit(NamedTuple):
-    """A lower maximum of replicas, or a lower memory limit, with the peaks of what it limits."""
+    """A lower maximum of replicas, or a lower memory limit, with the history of what it limits."""
 
     value: float
-    peaks: Peaks
+    level: Floats
     is_memory: bool
     is_replayed: bool
 
@@ -50,22 +51,22 @@ class UnreplayedPeaks:
         own, self._lends_cpu = levels.of(workload), today.lends_cpu(workload)
         is_lent = today.lends_load(workload) and bool(own.cpu)
         self._limits = [
-            _Limit(limit, levels.peaks(unpacked(own.memory[container])), is_memory=True, is_replayed=is_lent)
+            _Limit(limit, unpacked(own.memory[container]), is_memory=True, is_replayed=is_lent)
             for container, limit in lower_memory_limits(today, after, workload).items()
             if container in own.memory
         ]
         if (most := lower_maximum(today, after, workload)) is not None:
-            peaks, is_replayed = levels.peaks(unpacked(own.replicas)), is_lent and today.follows_cpu(workload)
-            self._limits.append(_Limit(most, peaks, is_memory=False, is_replayed=is_replayed))
+            is_replayed = is_lent and today.follows_cpu(workload)
+            self._limits.append(_Limit(most, unpacked(own.replicas), is_memory=False, is_replayed=is_replayed))
 
     def gaps(self) -> Iterator[Gap]:
         """Yield a gap for each new limit below a usual peak that the window lacks, and that lends no load."""
         for limit in self._limits:
-            peaks = limit.peaks
+            peaks = self._levels.peaks(limit.level)
             is_unseen = peaks.is_above_window or peaks.window <= limit.value
             if not limit.is_replayed and peaks.usual > limit.value and is_unseen:
                 clause = f"{self._workload} {limit.exceeded_by(peaks.usual)}"
-                yield unreplayed_gap(self._levels, peaks.usual_at, clause, [self._workload])
+                yield unreplayed_gap(self._levels, limit.level > limit.value, peaks.usual_at, clause, [self._workload])
 
     def cautions(self) -> Iterator[Ruling]:
         """Yield a side effect for each new limit that only a single peak has passed."""
@@ -75,7 +76,7 @@ class UnreplayedPeaks:
         is_unknown = np.isnan(unpacked(own.cpu if is_new else own.replicas))
         lacks_other_week = self._levels.times[np.roll(is_unknown, WEEK // STEP)]
         for limit in self._limits:
-            peaks = limit.peaks
+            peaks = self._levels.peaks(limit.level)
             may_be_weekly = peaks.highest_at in lacks_other_week
             if not peaks.recurring <= limit.value < peaks.highest or not (limit.is_memory or may_be_weekly):
                 continue
@@ -99,11 +100,11 @@ class UnreplayedPeaks:
             )
 
 
-def unreplayed_gap(levels: Levels, at: int, clause: str, workloads: Iterable[str] = ()) -> Gap:
+def unreplayed_gap(levels: Levels, is_high: Steps, at: int, clause: str, workloads: Iterable[str] = ()) -> Gap:
     """Return the gap for a peak at the Unix time `at`, with the option that replays its day."""
     end = min((at + DAY // 2) // HOUR * HOUR, levels.window_end)
     remedy = f"replay that day from Prometheus, with {Term.END} {format_time(end * SECOND)} --no-peak"
-    return new_gap("peak-not-replayed", f"on {day_and_time(at)}, {clause}", remedy=remedy, workloads=workloads)
+    return new_gap("peak-not-replayed", f"{levels.when(is_high, at)}, {clause}", remedy=remedy, workloads=workloads)
 
 
 def single_peak_notes(levels: Levels, workloads: Iterable[str], subject: str = "the workloads") -> Iterator[Note]:
