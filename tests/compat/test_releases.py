@@ -375,6 +375,25 @@ def test_a_stored_undo_keeps_its_predicted_saving(tmp_path):
     assert "predicted: 140 USD" in stowplan("plan", *question, *options)
 
 
+def test_a_stored_answer_gets_the_record_of_its_cost():
+    with tarfile.open(HERE / "0.11.0.tar.gz") as archive:
+        changed = read_comparison(archive.extractfile("control-0.11/comparison.json").read()).candidates[1]
+    assert changed.cost_choice.basis == "control"
+    assert changed.cost_choice.rises[0] == pytest.approx(changed.outcome.cost.unrounded)
+
+
+@pytest.mark.slow
+def test_a_stored_recording_keeps_its_usual_peak(tmp_path):
+    with tarfile.open(HERE / "0.12.0.tar.gz") as archive:
+        archive.extractall(tmp_path, filter="data")
+    folder = tmp_path / "peak-0.12"
+    text = (folder / "comparison.json").read_bytes()
+    assert_keeps(json.loads(msgspec.json.encode(read_comparison(text))), json.loads(text))
+    question = ("--snapshot", tmp_path / "levels-0.12.stowplan", "--set", "hpa/web:max=3", "--fail-on", "harm")
+    result = CliRunner().invoke(cli, ["plan", "--quick", *map(str, question), "--results", str(folder), "--no-report"])
+    assert result.exit_code == 3, result.output
+
+
 def test_a_stored_drill_opens(tmp_path):
     with tarfile.open(HERE / "0.2.0.tar.gz") as archive:
         archive.extractall(tmp_path, filter="data")
