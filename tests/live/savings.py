@@ -53,9 +53,9 @@ def noise_of(trial, truth):
     return percent(min(costs), max(costs))
 
 
-def predict(trial, folder, arm, results):
-    """Return the answer of `plan` for one arm's change, with the default options."""
-    options = [*trial.price_options(folder), "-f", folder / f"{arm}.yaml"]
+def predict(trial, folder, arm, results, *more):
+    """Return the answer of `plan` for one arm's change, with the default options and any `more`."""
+    options = [*trial.price_options(folder), "-f", folder / f"{arm}.yaml", *more]
     snapshot, *of_snapshot = trial.inputs(folder)
     return plan(snapshot, results / arm, *of_snapshot, *options)
 
