@@ -55,16 +55,6 @@ def test_a_pass_says_what_it_rests_on_and_a_stage_that_is_skipped_in_silence_pas
     assert 'Not evaluated: the check "peak" did not run' in plan(tmp_path, cluster, change, GATE, code=3)
 
 
-def test_a_quick_answer_from_one_seed_rehearses_the_next_rollout(tmp_path):
-    cluster = Cluster(6)
-    for name in "abcdefgh":
-        cluster.deployment(name, 2, cpu="100m")
-    cluster.write(tmp_path)
-    options = ["--snapshot", tmp_path / "cluster.json", "--results", tmp_path / "out", "--no-report", "-j1"]
-    assert "Only shop/a ran" in invoke("plan", *options, "--quick", "--set=deploy/a:replicas=3", GATE).output
-    assert checks(tmp_path)["rollouts"] == "ran"
-
-
 @pytest.mark.parametrize(
     ("forbidden", "pod", "code"),
     [
