@@ -14,7 +14,7 @@ from stowplan_autoscaling.inputs.keys import Key
 from stowplan_autoscaling.results.allocation import Allocation
 from stowplan_autoscaling.results.backtest import Backtest
 from stowplan_autoscaling.results.checks import CheckReport
-from stowplan_autoscaling.results.cost_choice import CostChoice
+from stowplan_autoscaling.results.cost_choice import CostAgainst, CostChoice
 from stowplan_autoscaling.results.coverage import Coverage
 from stowplan_autoscaling.results.node_map import AskedObjects
 from stowplan_autoscaling.results.notes import Note
@@ -41,7 +41,6 @@ CURVE_POINTS: Final = 120
 Better = Literal["lower", "higher", ""]
 Outcome = Literal["better", "worse", "no difference"]
 Doubt = Literal["", "backtest", "noise"]
-CostAgainst = Literal["control", "baseline", "neither"]
 OutcomeWord = Literal["No harm found", "Caution", "Harm", "Not evaluated"]
 CautionKind = Literal["side-effect", "unchecked", "poor-replay", "no-effect", "assumed-load"]
 CostDoubt = Literal["", "backtest", "small-saving", "noise", "few-seeds"]

@@ -6,6 +6,7 @@ from typing import Literal
 
 from .report import ReportPart
 
+CostAgainst = Literal["control", "baseline", "neither"]
 CostBasis = Literal["unknown", "releases", "requests", "control", "zero", "nodes"]
 CostRule = Literal[
     "",
@@ -29,6 +30,8 @@ class CostChoice(ReportPart, frozen=True, kw_only=True):
 
     basis: CostBasis = "nodes"
     rule: CostRule = ""
+    against: CostAgainst | None = None
+    """The side that the replay is read against, if a control has a say in the cost."""
     rises: tuple[float, ...] = ()
     """The monthly rise in each seed. With the basis "zero", it is the measured one, which does not count."""
     gated_rise: float | None = None

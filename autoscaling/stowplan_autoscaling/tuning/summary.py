@@ -212,14 +212,14 @@ def _reason(search: Search, change: Change, confirmed: Confirmed) -> str:
 def _cost(search: Search, report: TuningReport, comparison: ComparisonReport) -> Cost:
     before, after = report.totals
     cost = next((found for found in comparison.differences if found.metric == "costPerMonth"), None)
-    control, basis = comparison.candidates[-1].control, comparison.candidates[-1].cost_choice.basis
+    control, against = comparison.candidates[-1].control, comparison.candidates[-1].cost_choice.against
     share = after.cost / before.cost - 1 if before.cost else None
     source = ""
     if cost is not None and control is not None and control.moves_cost:
-        if basis == "zero":
+        if against == "neither":
             return Cost(doubt="the advice is cheaper than its restarts alone, but the bill does not fall")
         share = cost.share
-        source = "the bill" if basis == "nodes" else "a run with the same restarts"
+        source = "the bill" if against == "baseline" else "a run with the same restarts"
     shown = "" if share is None else f"runs show {percent(share)}"
     if doubt := _doubt_about_cost(search, comparison):
         return Cost(doubt=f"{doubt}. The {shown}" if shown else doubt)

@@ -107,7 +107,7 @@ def with_share(difference: Difference, costing: Costing) -> Difference:
 
 def with_cost(plan: Plan, candidate: CandidateReport, costing: Costing, cost: Difference | None) -> CandidateReport:
     """Return a candidate with the record of its cost, and the fields that follow from that record."""
-    choice = costing.record(cost)
+    choice = replace(costing.record(cost), against=costing.against)
     return replace(
         candidate,
         cost_choice=choice,

@@ -6,6 +6,8 @@ from collections.abc import Iterator, Sequence
 from math import floor, inf, log10
 from typing import Final
 
+from msgspec.structs import replace
+
 from stowplan_autoscaling.experiment.comparison import (
     CandidateReport,
     ComparisonReport,
@@ -14,7 +16,7 @@ from stowplan_autoscaling.experiment.comparison import (
     GatedRise,
     StatedCost,
 )
-from stowplan_autoscaling.results.cost_choice import CostBasis, CostChoice
+from stowplan_autoscaling.results.cost_choice import CostChoice
 from stowplan_autoscaling.results.levels import rounded
 from stowplan_autoscaling.results.releases import AfterReleases
 
@@ -152,17 +154,18 @@ def deciding_releases(candidate: CandidateReport) -> AfterReleases | None:
 def earlier_cost_choice(subject: Subject) -> CostChoice:
     """Return the record of a cost from the fields that releases before 0.13.0 stored."""
     candidate, cost, effect = subject.candidate, subject.difference(_MONTHLY), subject.candidate.after_releases
+    control = candidate.control
+    against = control.cost_against if control is not None and "nodeHours" in control.metrics else None
+    choice = CostChoice(basis=candidate.priced_by, against=against, gated_rise=candidate.gated_rise)
     if cost is None:
-        return candidate.cost_choice
+        return replace(choice, basis="unknown") if candidate.metrics and not candidate.is_baseline else choice
     if effect is not None and effect.covers_change and (effect.is_clear or cost.outcome == "no difference"):
-        rises = effect.rises if effect.is_clear else ()
-        return CostChoice(basis="releases", rises=rises, gated_rise=candidate.gated_rise)
-    basis: CostBasis = candidate.priced_by
-    if (control := candidate.control) and _MONTHLY in control.metrics and control.cost_against != "baseline":
-        basis = "zero" if control.cost_against == "neither" else "control"
-    pairs = zip(subject.reference.metrics[_MONTHLY].values, candidate.metrics[_MONTHLY].values, strict=True)
-    rises = tuple(new - old for old, new in pairs if old is not None and new is not None)
-    return CostChoice(basis=basis, rises=rises, gated_rise=candidate.gated_rise)
+        return replace(choice, basis="releases", rises=effect.rises if effect.is_clear else ())
+    if against in {"control", "neither"}:
+        choice = replace(choice, basis="zero" if against == "neither" else "control")
+    reference = subject.restarted if against == "control" else subject.baseline
+    pairs = zip(reference.metrics[_MONTHLY].values, candidate.metrics[_MONTHLY].values, strict=True)
+    return replace(choice, rises=tuple(new - old for old, new in pairs if old is not None and new is not None))
 
 
 def _is_priced_rise(candidate: CandidateReport, cost: Difference) -> bool:

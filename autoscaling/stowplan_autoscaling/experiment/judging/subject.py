@@ -140,7 +140,7 @@ class Subject:
     @property
     def bill_overrules_control(self) -> bool:
         """Return whether the cost is not read against the control, because that would contradict the bill."""
-        return self.candidate.control is not None and self.candidate.control.cost_against != "control"
+        return self.candidate.cost_choice.against in {"baseline", "neither"}
 
     @cached_property
     def restart_costs(self) -> RestartCosts | None:

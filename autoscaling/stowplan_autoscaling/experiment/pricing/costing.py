@@ -12,13 +12,13 @@ from msgspec.structs import replace
 from stowplan_autoscaling.experiment.judging.outcomes import COSTS
 from stowplan_autoscaling.experiment.judging.restart_costs import RestartCosts
 from stowplan_autoscaling.inputs.formats.amounts import HOURS_PER_MONTH
-from stowplan_autoscaling.results.cost_choice import CostBasis, CostChoice, CostRule
+from stowplan_autoscaling.results.cost_choice import CostAgainst, CostBasis, CostChoice, CostRule
 from stowplan_autoscaling.results.levels import rounded
 
 from .choice import Price, choose_reference
 
 if TYPE_CHECKING:
-    from stowplan_autoscaling.experiment.comparison import CostAgainst, Difference
+    from stowplan_autoscaling.experiment.comparison import Difference
     from stowplan_autoscaling.experiment.judging.releases import Rehearsal
     from stowplan_autoscaling.experiment.measuring import Measures
     from stowplan_autoscaling.results.releases import AfterReleases

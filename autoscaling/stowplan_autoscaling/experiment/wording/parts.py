@@ -308,7 +308,7 @@ def _figure(candidate: CandidateReport, metric: MetricReport, difference: Differ
         metric.name == MONTHLY
         and control is not None
         and control.moves_cost
-        and candidate.cost_choice.basis == "control"
+        and candidate.cost_choice.against == "control"
     ):
         moved += " vs. one-time" if control.jobs else " vs. restart"
     if difference.backtest_error is not None:
