@@ -171,12 +171,14 @@ GAP_CODES: Final[Mapping[str, GapCode]] = {
         remedy="scrape a request counter ({REQUEST_METRIC}), or tighten the limit in steps and scrape "
         "container_cpu_cfs_periods_total and container_cpu_cfs_throttled_periods_total",
         bears_on="Always",
+        brief="bursts of CPU may be throttled at the new limit",
     ),
     "memory-peak-unknown": GapCode(
         "The change tightens a memory limit, and the history does not rule out a [peak](rules/limits.md#memory) "
         "above it",
         remedy="scrape cAdvisor's container_memory_max_usage_bytes (cgroup v2 needs Linux 5.19)",
         bears_on="Always",
+        brief="a container may pass its new memory limit",
     ),
     "resource-read": GapCode(
         "The change lowers a request or limit that a container [reads](rules/limits.md#values-that-a-container-reads)",
