@@ -45,6 +45,7 @@ from stowplan_autoscaling.tuning.trials import PEAK_FOLDER, TRIALS_FOLDER
 from stowplan_autoscaling.tuning.usage import LOOKBACK_FILE, Lookback
 from stowplan_scheduler.plugins.registry import load_third_party
 
+from .peak import left_out
 from .predictions import prediction_of
 from .question import Listener, Question, TuningOptions
 from .tuning_input import UNFINISHED, show_provisional
@@ -133,7 +134,8 @@ def _whole_answer(search: Search, root: Path) -> TuningReport:
         document = search.trials.document_with(changes)
         _write_simulation(root / SIMULATION_FILE, {**document, "spec": {**document["spec"], "seeds": len(todays)}})
         plan = plan_of(search.trials.source, third_party=search.plan.third_party)
-        comparison = compare(replace(plan, rehearsed=search.plan.rehearsed), str(root), search.trials.executor)
+        plan = replace(plan, rehearsed=search.plan.rehearsed, peak=left_out(plan))
+        comparison = compare(plan, str(root), search.trials.executor)
     result = msgspec.structs.replace(result_of(search, comparison), rollouts=rollouts_of([search.trials.today]))
     _write_curves(root, confirmed_curves(search.subjects, confirmed))
     _write_advice(root, result, changes, search, prediction_of(comparison, TUNED) if comparison else None)

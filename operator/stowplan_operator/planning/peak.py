@@ -26,6 +26,12 @@ def week_findings(plan: Plan) -> PeakFindings:
     return PeakFindings() if levels is None or levels.absence else PeakFindings(summary=week_of(levels))
 
 
+def left_out(plan: Plan) -> PeakFindings:
+    """Return the record of a plan whose input has no days before its window."""
+    names = (name for name in plan.loaded if name != plan.baseline)
+    return PeakFindings(coverage=dict.fromkeys(names, PeakCoverage(not_run="left-out")))
+
+
 def peak_findings(inquiry: Inquiry) -> PeakFindings:
     """Return what the usual peak shows, or why it was not checked."""
     plan = inquiry.early_plan.plan
@@ -33,8 +39,7 @@ def peak_findings(inquiry: Inquiry) -> PeakFindings:
         return week_findings(plan)
     levels = read_levels(plan.first)
     if levels is None:
-        names = (name for name in plan.loaded if name != plan.baseline)
-        return PeakFindings(coverage=dict.fromkeys(names, PeakCoverage(not_run="left-out")))
+        return left_out(plan)
     return PeakCheck(plan, levels, lambda: inquiry.whole_plan, partial(_runner, inquiry)).findings()
 
 
