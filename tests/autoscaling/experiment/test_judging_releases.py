@@ -5,6 +5,7 @@ from types import SimpleNamespace
 import pytest
 
 from stowplan_autoscaling.experiment.judging.releases import Rehearsal
+from stowplan_autoscaling.experiment.pricing.costing import Evidence, choose_cost
 from stowplan_autoscaling.results.releases import Reading, ReleaseRun
 
 WEB = "Deployment shop/web"
@@ -58,9 +59,9 @@ def test_a_stalled_rollout_is_harm_only_if_the_profile_always_causes_it(old, new
 )
 def test_releases_that_save_a_node_do_not_overrule_the_replay_of_jobs(jobs, replayed, overrules):
     found = Rehearsal(change=CHANGE, before=[run(10, 10)] * 4, after=[run(9, 9)] * 4, **jobs)
-    changed, untouched = ([SimpleNamespace(values={"costPerMonth": cost})] for cost in (replayed, 2000))
-    effect = found.beside_replay(changed, untouched, untouched)
-    assert found.overrules(effect, replay_saves=replayed < 2000) == overrules
+    changed, untouched = ([SimpleNamespace(seed=0, values={"costPerMonth": cost})] for cost in (replayed, 2000))
+    costing = choose_cost(Evidence(untouched=untouched, changed=changed, hours=1, rehearsal=found))
+    assert costing.rule == ("clear-releases" if overrules else "measured")
 
 
 @pytest.mark.parametrize(("today", "harmed"), [(0, [WEB]), (2, [])])

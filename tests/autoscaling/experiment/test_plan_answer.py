@@ -16,6 +16,7 @@ from stowplan_autoscaling.experiment.wording.answer import answer_of
 from stowplan_autoscaling.experiment.wording.changes import change_lines
 from stowplan_autoscaling.inputs import InputError
 from stowplan_autoscaling.results.backtest import Backtest, BacktestFigure
+from stowplan_autoscaling.results.cost_choice import CostChoice
 from stowplan_autoscaling.results.report import FindingCost
 from stowplan_autoscaling.results.review import FieldChange, ObjectChange, Review
 from stowplan_autoscaling.text.markdown import markdown
@@ -150,8 +151,9 @@ def test_details_say_nothing_twice(planned):
 )
 def test_a_cost_that_depends_on_the_seed_says_so(planned, costs, sentence):
     report, metric = planned(11), "costPerMonth"
+    choice = CostChoice(rises=tuple(cost - 730 for cost in costs))
     candidates = tuple(
-        replace(candidate, metrics=candidate.metrics | {metric: band(values)})
+        replace(candidate, metrics=candidate.metrics | {metric: band(values)}, cost_choice=choice)
         for candidate, values in zip(report.candidates, ([730] * len(costs), costs), strict=True)
     )
     cost = paired("web-11", "today", metric, [(value, 730) for value in costs], better="lower", tolerance=7)
@@ -186,8 +188,9 @@ def test_a_change_of_plugins_is_put_in_words(planned, path, old, new, text):
 )
 def test_a_saving_has_only_the_digits_that_its_seeds_support(planned, costs, text):
     report, metric = planned(11), "costPerMonth"
+    choice = CostChoice(rises=tuple(cost - 730 for cost in costs))
     candidates = tuple(
-        replace(candidate, metrics=candidate.metrics | {metric: band(values)})
+        replace(candidate, metrics=candidate.metrics | {metric: band(values)}, cost_choice=choice)
         for candidate, values in zip(report.candidates, ([730] * 2, costs), strict=True)
     )
     cost = paired("web-11", "today", metric, [(value, 730) for value in costs], better="lower", tolerance=7)

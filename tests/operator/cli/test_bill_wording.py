@@ -10,6 +10,7 @@ from stowplan_autoscaling.experiment.judging.subject import Subject
 from stowplan_autoscaling.experiment.wording.parts import MONTHLY, ranking_table
 from stowplan_autoscaling.experiment.wording.payback import _cost, _costs, _measured
 from stowplan_autoscaling.experiment.wording.restarts import bill_sentences, surge_advice
+from stowplan_autoscaling.results.cost_choice import CostChoice
 
 from .made_comparisons import candidate, comparison, metric
 
@@ -20,7 +21,7 @@ def subject_of(restarted, changed, against):
         workloads=("web",), nodes=0, metrics={MONTHLY: band(restarted)}, moves_cost=True, cost_against=against
     )
     today = candidate("today", metrics={MONTHLY: band(sides["baseline"])})
-    lean = candidate("lean", metrics={MONTHLY: band(changed)}, control=control)
+    lean = candidate("lean", metrics={MONTHLY: band(changed)}, control=control, cost_choice=CostChoice(against=against))
     cost = paired(
         "lean", "today", MONTHLY, list(zip(changed, sides[against], strict=True)), better="lower", tolerance=7
     )
