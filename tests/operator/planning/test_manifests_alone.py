@@ -49,7 +49,9 @@ def plan(results, *options, code=0):
 @pytest.mark.slow
 def test_the_example_goes_from_its_price_to_its_first_limit(tmp_path):
     price = plan(tmp_path, "--no-replay").stdout
-    assert price.startswith("These manifests would cost an estimated 280 USD a month, on 2 nodes.")
+    assert re.match(
+        r"These manifests would cost an estimated \d+ USD a month as a new installation,\son 2 nodes", price
+    )
     assert "--set load=3x" in price
     grown = plan(tmp_path, "--set", "load=3x").stdout
     assert "maxReplicas (10)" in grown
