@@ -116,7 +116,7 @@ GAP_CODES: Final[Mapping[str, GapCode]] = {
     "transition-unfinished": GapCode(
         "The old nodes of a changed node group cannot be drained, or a [transition](rules/monthly-cost.md) leaves "
         "pods without a node after the window",
-        remedy="cover the whole transition ({DURATION})",
+        remedy="run until all nodes are replaced ({DURATION})",
         part="change",
         bears_on="Always",
     ),

@@ -58,5 +58,5 @@ def held_cut_lines(report: TuningReport) -> Iterator[str]:
     largest, held = max(cuts, key=lambda cut: cut[0].memory - cut[1].from_usage)
     line = f"{largest.workload}: {held.reason}."
     if others := sorted({row.workload for row, _ in cuts} - {largest.workload}):
-        line += f" The report has such a cut for {some_of(others)} too."
+        line += f" The report has such a lower value for {some_of(others)} too."
     yield line

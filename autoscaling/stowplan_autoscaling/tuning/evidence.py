@@ -158,7 +158,7 @@ class Evidence:
         length = self.use.seconds_of(container)
         is_ceiling = workload.is_tied(container, resource) or workload.is_batch
         level = use.peak if is_ceiling else max(use.level, use.latest)
-        reason = f"with {_days(length)} of history, a cut needs more headroom than it has"
+        reason = f"with {_days(length)} of history, a lower request would leave too little headroom"
         yield Hold(
             "margin", f"{reason}. More days, or --margin, would allow one", least_for_cut(resource, level, length)
         )
@@ -196,7 +196,7 @@ class Evidence:
         if own.mapped_cache > max(_PROGRAM_FILES, own.memory.peak / 4):
             yield Hold("shared-memory", f"{_SHARED}. Size it by the program's own settings, such as shared_buffers")
         if room := _memory_volumes(self.workload, size.container):
-            reason = f"its emptyDir in memory may grow to {quantity(MEMORY, room)}. A lower sizeLimit would allow a cut"
+            reason = f"its emptyDir in memory may grow to {quantity(MEMORY, room)}. Lower that sizeLimit first"
             yield Hold("memory-volume", reason, rounded(MEMORY, own.memory.peak + room))
 
     def _for_page_cache(self, size: Size, own: ContainerUse) -> Iterator[Hold]:

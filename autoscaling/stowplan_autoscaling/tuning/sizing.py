@@ -112,7 +112,7 @@ def sizing_of(workload: Workload, use: WorkloadUse, rules: Rules) -> Sizing:
             if earlier := workload.holds.before_harm.get((today.container, resource)):
                 after = _restored(workload, resource, after, earlier, is_tied=is_tied)
                 fault = fault or _harm_after_cut(resource, seen)
-                fault += f". It had {_shown(resource, earlier, before)} before a cut"
+                fault += f". It had {_shown(resource, earlier, before)} before that was lowered"
             if not fault:
                 sized = _shrunk(workload, sized, today.container, resource, wanted)
                 floored += _floored(workload, today, resource, wanted)
@@ -292,7 +292,7 @@ def short_history(length: float, rules: Rules, *, is_chosen: bool = True) -> str
     if length >= WEEK:
         return ""
     if not is_chosen and length < WHOLE_DAY:
-        return f"Only {seconds(length)} of history, so nothing is cut. Ask again tomorrow."
+        return f"Only {seconds(length)} of history, so nothing is lowered. Ask again tomorrow."
     if rules.margin is not None:
         consequence = ""
     elif is_chosen:

@@ -217,9 +217,9 @@ def _cost(search: Search, report: TuningReport, comparison: ComparisonReport) ->
     source = ""
     if cost is not None and control is not None and control.moves_cost:
         if against == "neither":
-            return Cost(doubt="the advice is cheaper than its restarts alone, but the bill does not fall")
+            return Cost(doubt="the advice is cheaper than its restarts alone, but the total cost does not fall")
         share = cost.share
-        source = "the bill" if against == "baseline" else "a run with the same restarts"
+        source = "a comparison with today" if against == "baseline" else "a run with the same restarts"
     shown = "" if share is None else f"runs show {percent(share)}"
     if doubt := _doubt_about_cost(search, comparison):
         return Cost(doubt=f"{doubt}. The {shown}" if shown else doubt)

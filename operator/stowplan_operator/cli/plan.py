@@ -131,7 +131,7 @@ def _needs_example_change(options: dict[str, Any]) -> bool:
 @click.option(
     "--example", is_flag=True,
     help="Replay the bundled, generated recording; needs no cluster. A bundled change is planned, unless you give "
-    "your own, or ask about today: with --no-replay or, on the screen, with --quick, --only or --by.",
+    "your own or --no-replay. On the screen, --quick, --only and --by also leave it out.",
 )  # fmt: skip
 @click.option(
     "-f", "--file", "files", metavar="FILE", multiple=True,

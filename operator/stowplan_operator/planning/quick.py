@@ -123,7 +123,7 @@ def small_answer(
             most_of_cluster=MOST_OF_CLUSTER if question.quick else _MOST_OF_PREVIEW,
         )  # fmt: skip
     except Failures:
-        raise NeedsWholeClusterError("a small run could not be finished") from None
+        raise NeedsWholeClusterError("a run of the changed workloads could not be finished") from None
     if answer.report.is_complete and (doubt := gate.doubt(answer)):
         changed = [name for name in plan.loaded if name != plan.baseline]
         raise NeedsWholeClusterError(doubt, without_cost(answer.report, changed) if doubt == _NEAR_LIMIT else None)

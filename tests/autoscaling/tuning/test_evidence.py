@@ -161,7 +161,7 @@ def test_a_repair_after_a_cut_is_at_least_the_earlier_value(inventory):
         memory_change=LastChange(seconds_ago=DAY, request=2048 * MI, limit=3072 * MI),
     )
     assert (advised.size.cpu, advised.size.memory) == (Amount(250, 2000), Amount(3072 * MI, 3072 * MI))
-    assert "It had a memory request of 2Gi before a cut" in advised.sizing.faults[1]
+    assert "It had a memory request of 2Gi before that was lowered" in advised.sizing.faults[1]
 
 
 @pytest.mark.parametrize(("evicted_ago", "memory"), [(HOUR, 4096), (3 * DAY, 2048), (None, 2048)])

@@ -104,7 +104,7 @@ def test_without_time_for_the_small_run_only_its_workloads_are_left_out(tmp_path
     document = simulation(objects, [usage("web", 0.3), usage("api", 0.1)])
     report = quick(tmp_path, document, budget=Budget(left=lambda: 0.0))
     assert {change.subject for change in report.changes} == {"Deployment shop/api"}
-    assert reasons(report.left_out) == f"{WEB}: the small run did not finish"
+    assert reasons(report.left_out) == f"{WEB}: its simulation did not finish"
 
 
 @pytest.mark.parametrize(("quota", "objection"), [("1Gi", "quota"), ("2Gi", "rollout"), ("8Gi", "")])

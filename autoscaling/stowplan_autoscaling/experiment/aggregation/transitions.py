@@ -58,7 +58,7 @@ def transition_gaps(loaded: LoadedSimulation, runs: Sequence[Measures], baseline
         remedy = "check that PodDisruptionBudgets allow an eviction, and that the pods fit on other nodes"
         yield new_gap("transition-unfinished", reason, remedy=remedy)
     elif transition.pending_later > (usual.pending_later if usual else 0):
-        reason = f"the transition outlasts the run, and then leaves {counted(transition.pending_later, 'pod')} Pending"
+        reason = f"replacing nodes outlasts the run, and then leaves {counted(transition.pending_later, 'pod')} Pending"
         yield new_gap("transition-unfinished", reason)
 
 

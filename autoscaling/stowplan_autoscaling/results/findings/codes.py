@@ -379,7 +379,7 @@ CODES: Final[Mapping[str, Code]] = {
         traits=Trait.OF_ONE_MOMENT,
     ),
     "idle-requests": Code(
-        when="In `stowplan plan`, what pods request and do not use costs a fifth of the bill or more.",
+        when="In `stowplan plan`, what pods request and do not use is a fifth of the cost or more.",
         where="{largest}",
         causes=resources.IDLE,
         is_collective=True,

@@ -190,7 +190,7 @@ class QuickSearch:
         if small.backtest is not None:
             self.backtest = backtest_of(trials.today, [small.backtest.folder])
         if small.confirmed is None or small.unchecked:
-            self.left_out |= dict.fromkeys(inventory.workloads, "the small run did not finish")
+            self.left_out |= dict.fromkeys(inventory.workloads, "its simulation did not finish")
             return {}
         return _effects_of(small, small.confirmed)
 

@@ -16,7 +16,7 @@ def heading(report: ComparisonReport) -> str:
     """Return the line that says where the answer comes from, and which option would stop at it."""
     if not report.scope.is_replayed:
         return "so far: the answer without a replay follows. --no-replay would stop at it"
-    source = "a small run" if report.seeds else "the checks"
+    source = "a partial run" if report.seeds else "the checks"
     if not report.seeds and report.usual_peak is not None:
         source = "the usual peak"
     if report.scope.reason:
