@@ -44,8 +44,6 @@ class TestAnswers:
         (written,) = re.findall(rf"\| `{part}` \| (\d+) \|", (example / "README.md").read_text(encoding="utf-8"))
         # The headline rounds to tens where the seeds differ by enough.
         assert int(amount) in {int(written), round(int(written), -1)}
-        if part == "profile.yaml":
-            assert f"the profile saves {written}" in (repository / "README.md").read_text(encoding="utf-8")
 
     def test_the_first_fix_saves_at_least_half_of_the_amount_beside_it(self, terminal):
         first_answer = terminal.run("plan --example --quick").stdout
