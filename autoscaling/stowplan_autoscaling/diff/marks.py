@@ -17,6 +17,7 @@ from stowplan_autoscaling.loading.schema.marks import (
     has_known_reader,
     is_in_domains,
     may_have_reader,
+    names_capacity,
 )
 
 if TYPE_CHECKING:
@@ -70,6 +71,14 @@ def depends_on_cluster(record: ChangeRecord) -> bool:
     """Return whether only the cluster can tell what a changed annotation does: by its webhooks, or by a peer."""
     mark = _mark_in(record)
     return mark is not None and (may_have_reader(mark["key"]) or has_known_reader(mark["key"]))
+
+
+def needs_webhooks(record: ChangeRecord) -> bool:
+    """Return whether a change is unsafe to pass without the cluster's webhooks. A new build number is safe."""
+    mark = _mark_in(record)
+    if mark is None or has_known_reader(mark["key"]) or not may_have_reader(mark["key"]):
+        return False
+    return record.leaf.old is None or record.leaf.new is None or names_capacity(mark["key"])
 
 
 def _mark_in(record: ChangeRecord) -> re.Match[str] | None:

@@ -11,7 +11,7 @@ from stowplan_autoscaling.inputs.keys import BATCH
 from stowplan_autoscaling.loading.changed_fields import is_lower
 from stowplan_autoscaling.loading.schema.kinds import KINDS
 
-from .marks import depends_on_cluster
+from .marks import needs_webhooks
 
 if TYPE_CHECKING:
     from stowplan_autoscaling.spec.recording import Gap
@@ -48,7 +48,7 @@ def _kinds_read_for(record: ChangeRecord) -> Iterator[str]:
     for pattern, kinds in _READ_FOR_FIELDS.items():
         if record.action != "deleted" and re.search(pattern, leaf.path):
             yield from kinds
-    if record.action == "changed" and depends_on_cluster(record):
+    if record.action == "changed" and needs_webhooks(record):
         yield "MutatingWebhookConfiguration"
     if record.action == "deleted" or leaf.path.startswith("spec."):
         yield from _READ_FOR_KINDS.get(record.target.kind, ())

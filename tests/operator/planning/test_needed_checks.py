@@ -71,6 +71,16 @@ def test_a_forbidden_kind_blocks_the_changes_whose_checks_read_it(tmp_path, forb
     assert text.startswith(f"Not evaluated: the snapshot lacks {forbidden}" if code else "No harm found")
 
 
+@pytest.mark.parametrize(("key", "code"), [("acme.com/deployed-at", 0), ("acme.com/agent-cpu", 3)])
+def test_forbidden_webhooks_block_only_an_annotation_that_may_size_a_pod(tmp_path, key, code):
+    cluster = forbid(Cluster(3).deployment("web", 3, annotations={key: "1"}), BEYOND_VIEW)
+    options = commit(tmp_path, cluster.of("Deployment")[0])
+    new = json.loads((tmp_path / "new.json").read_text())
+    new["spec"]["template"]["metadata"]["annotations"][key] = "2"
+    (tmp_path / "new.json").write_text(json.dumps(new))
+    assert ("lacks mutatingwebhook" in plan(tmp_path, cluster, "-q", *options, GATE, code=code)) == bool(code)
+
+
 @pytest.mark.parametrize(("edit", "code"), [("resourcequota/all:spec.hard.pods=8", 3), ("deploy/web:cpuLimit=2", 0)])
 def test_forbidden_cron_jobs_block_a_lower_quota_and_not_a_higher_limit(tmp_path, edit, code):
     cluster = forbid(Cluster(3).deployment("web", 3), "cronjobs.batch")

@@ -53,7 +53,7 @@ def _other_days(subjects: Sequence[Subject]) -> str:
     history = f"{history_length(min(peak.hours for peak in peaks))} of history" if peaks else "the history"
     replayed = [run for peak in peaks for run in peak.replayed] if peaks else summary.replayed
     if not replayed:
-        return f"In {history}, no usual peak needed a run of its own."
+        return f"From {history}, no busier time was replayed."
     return f"From {history}, the usual peak of {_places(replayed)} was checked too."
 
 

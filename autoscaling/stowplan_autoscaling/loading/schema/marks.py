@@ -66,6 +66,11 @@ def may_have_reader(key: str) -> bool:
     return "." in key.rpartition("/")[0] and not is_in_domains(key, _NOBODYS_DOMAINS) and not is_harmless(key)
 
 
+def names_capacity(key: str) -> bool:
+    """Return whether the name of a key speaks of resources or of a sidecar."""
+    return bool(_CAPACITY.search(_words(key.rpartition("/")[2])))
+
+
 class MutatingWebhooks:
     """The webhooks among some objects that can change a new pod."""
 
