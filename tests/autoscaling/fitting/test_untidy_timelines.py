@@ -5,6 +5,7 @@ from types import SimpleNamespace
 import numpy as np
 import pytest
 
+from autoscaling.pools.objects import dumped_node, load
 from stowplan_autoscaling.fitting.history import History, Series, Signal
 from stowplan_autoscaling.fitting.jobs.one_off_pods import OneOffPods
 from stowplan_autoscaling.fitting.jobs.pod_runs import pod_runs
@@ -113,3 +114,11 @@ def test_a_node_that_existed_only_within_the_window_costs_the_mean_of_its_type(t
     history = history_of({Signal.NODES: [series(times, node=name) for name, times in lives.items()]})
     prices = {node.name: node.price for node in recorded_nodes(history, load_simulation(cluster.write(tmp_path)))}
     assert prices["gone"] == pytest.approx(share * prices[on_demand])
+
+
+def test_a_removed_node_of_another_family_has_the_estimate_of_its_own_type(tmp_path):
+    nodes = [series(TIMES, node="n1"), series(TIMES[:60], node="gone")]
+    types = [series(TIMES[:60], node="gone", instance_type="m5d.large")]
+    history = history_of({Signal.NODES: nodes, Signal.NODE_TYPES: types})
+    recorded = recorded_nodes(history, load(tmp_path, dumped_node(pool=""), catalog=""))
+    assert {node.name: node.price for node in recorded} == pytest.approx({"n1": 0.096, "gone": 0.113})

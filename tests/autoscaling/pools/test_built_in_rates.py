@@ -8,6 +8,7 @@ from autoscaling.pools.objects import (
     ON_DEMAND,
     TYPE,
     ZONE,
+    dumped,
     dumped_node,
     load,
     needs,
@@ -107,6 +108,13 @@ def test_an_open_pool_buys_another_family_only_for_a_pod_that_needs_it(tmp_path,
     played = run(tmp_path, node_pool(ON_DEMAND), node, web, catalog="", duration="3m")
     assert played.report.workloads[0].ready.final == 1
     assert estimated_price(inferred(wanted), "eu-central-1") in [row.price for row in running(played)]
+
+
+def test_a_pool_gets_widely_sold_families_for_what_a_change_newly_allows(tmp_path):
+    objects = dumped(node_pool(needs(ARCH, "In", "amd64"))), dumped_node(kind="m7i.large")
+    candidates = [{"name": "x", "objects": [node_pool(needs(ARCH, "In", "amd64", "arm64"))]}]
+    loaded = load(tmp_path, *objects, catalog="", candidates=candidates, candidate="x")
+    assert families(loaded) == {"c7i", "m7i", "r7i", "c6g", "m6g", "r6g"}
 
 
 def test_a_pod_of_another_pool_adds_no_family(tmp_path):

@@ -178,3 +178,14 @@ def test_a_dump_with_all_that_real_clusters_have_is_tuned_where_it_can_be(tmp_pa
     assert "VPA" in reasons["mailer"]
     assert "cannot be modelled" in reasons["spark"]
     assert reasons["metrics"] == "an operator manages it"
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize("has_prices", [False, True])
+def test_another_family_is_advised_only_at_stated_prices(has_prices, tmp_path):
+    document = karpenter(tmp_path, consolidateAfter="1m")
+    if not has_prices:
+        (tmp_path / "catalog.csv").write_text("name,vcpus,memory_mib\nm5.large,2,8192\nc5.large,2,4096\n")
+    search = searched(tmp_path, document, keep=["scheduler", "cpu", "memory", "hpa", "consolidation"])
+    _, changes = reported(search, tmp_path)
+    assert ({"instance-family": "m5 c5"} in fields([changes])) == has_prices

@@ -37,7 +37,7 @@ def test_the_printed_command_plans_the_fix(tmp_path, repository):
     snapshot = repository / "tests/cases/reports/spread-keeps-nodes-unnamed/cluster.json"
     text, report = planned(tmp_path, "--snapshot", snapshot, "--no-prometheus")
     assert "This cluster costs an estimated" in text
-    assert "--catalog" in text
+    assert "--prices" in text
     assert not re.search(r" spec\.", text)
     spare = [node for node in report["nodes"] if node["state"] == "spare"]
     assert [node["blockers"][0]["cause"] for node in spare] == ["required-spread"] * 6

@@ -2,8 +2,10 @@
 
 import pytest
 
+from autoscaling.pools.objects import dumped_node, simulation
 from support.commands import invoke
 from support.priced_clusters import EKS, GKE, grouped
+from support.simulations import write
 
 pytestmark = pytest.mark.slow
 
@@ -34,3 +36,13 @@ def test_an_amount_is_stated_only_where_the_rates_support_it(tmp_path, old, new,
     assert words in text
     assert text.count("Prices are estimated from") == (code != 2)
     assert "estimated prices:" not in text
+
+
+def test_stated_prices_in_place_of_estimates_are_no_saving(tmp_path):
+    (tmp_path / "prices.csv").write_text("type,price\nm5.large,0.01\n")
+    candidates = [{"name": "today"}, {"name": "stated", "spec": {"prices": {"file": "prices.csv"}}}]
+    document = simulation(tmp_path, dumped_node(pool=""), catalog="", duration="1m", candidates=candidates)
+    result = invoke("compare", "-f", write(tmp_path, document), "--seeds=1", "-j1", "--results", tmp_path / "out")
+    text = " ".join(result.output.split())
+    assert "The cost is not known, because only one side states a price for m5.large" in text
+    assert "saves" not in text.lower()
