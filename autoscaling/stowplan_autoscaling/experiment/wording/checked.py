@@ -139,7 +139,7 @@ def _doubts(subject: Subject) -> list[str]:
     is_wide = bool(cost and amounts and max(amounts) - min(amounts) > _WIDE_RANGE * abs(cost.median))
     return [
         (parts.cost_range(report, candidate.name) if is_wide else "") or _cost_doubt(subject),
-        parts.price_doubt(candidate) if len(report.candidates) > 2 or report.review is None else "",
+        parts.price_doubt(candidate) if len(report.candidates) > 2 and not report.has_own_goals else "",
         _BY_REQUESTS if cost and is_priced_by_requests(candidate, cost) else "",
         _SETTLES if present_cost(report, subject.baseline) else "",
         remaining_nodes(subject.baseline, candidate) if _is_evaluated(subject) else "",

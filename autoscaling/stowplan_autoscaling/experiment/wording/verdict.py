@@ -107,6 +107,8 @@ def verdict_of(report: ComparisonReport) -> Verdict:
         return _safety(subjects[0]) if len(subjects) == 1 else _of_alternatives(report, subjects)
     first, *rest = _stored(report)
     doubt = parts.poor_replay(report.backtest) if report.review else ""
+    of_prices = {subject.candidate.name: [parts.price_doubt(subject.candidate)] for subject in subjects}
+    rest += parts.by_candidate(of_prices)
     return Verdict([first, doubt, *rest], _recommendation(report), chosen=report.verdict.recommended)
 
 
