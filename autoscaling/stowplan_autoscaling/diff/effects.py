@@ -12,7 +12,7 @@ from stowplan_autoscaling.ecosystem.workloads import kinds_that
 from stowplan_autoscaling.inputs.keys import Key
 from stowplan_autoscaling.loading.changed_fields import changed_fields, is_lower, is_running, workload_of
 from stowplan_autoscaling.loading.manifests import Manifest
-from stowplan_autoscaling.loading.owners import at, image_names, template_of
+from stowplan_autoscaling.loading.owners import at, entries, image_names, template_of
 from stowplan_autoscaling.loading.schema.fields import ARGUMENTS, Use
 from stowplan_autoscaling.loading.typed import OWN_READERS
 from stowplan_autoscaling.loading.workloads.schedules import idle_schedules, schedules_of
@@ -174,10 +174,22 @@ def _check_schedule(found: Changes, was: Manifest | None, now: Manifest | None, 
         # The static checks cover one pod. A Job that moves out of the window would look like a saving.
         if not was_due and (at(now.value, "spec", "jobTemplate", "spec").get("parallelism") or 1) == 1:
             return
+    elif was is not None and _keeps_scheduled_replicas(was, now):
+        return
     idle = idle_schedules(now.value, *window)
     # A cron trigger that either starts or ends during the run is active in it.
     if idle and len(idle) == len(list(schedules_of(now.value))):
         found.idle.append(f"the schedule of {now.described} ({idle[0]})")
+
+
+def _keeps_scheduled_replicas(was: Manifest, now: Manifest) -> bool:
+    """Return whether only an autoscaler's maximum changes, and limits none of its cron triggers before or after."""
+    if [leaf.path for leaf in changed_fields(was.value, now.value)] != ["spec.maxReplicaCount"]:
+        return False
+    maxima = [at(scaler.value, "spec").get("maxReplicaCount") for scaler in (was, now)]
+    triggers = entries(at(now.value, "spec"), "triggers")
+    wanted = [at(trigger, "metadata").get("desiredReplicas", 0) for trigger in triggers]
+    return not any(is_lower(most, count) for most, count in product(maxima, wanted))
 
 
 def _add_field(found: Changes, record: ChangeRecord, running: RunningPods) -> None:

@@ -73,7 +73,7 @@ def _workload_levels(objects: Sequence[Object], weeks: History, ends: Floats) ->
     cpu, memory = owners.grouped(weeks.of(Signal.CPU)), owners.grouped(weeks.of(Signal.LARGEST_MEMORY))
     replicas = recorded_replicas(replace(weeks, step=weeks.coarse_step), owners)
     present = {key_of(value) for value in objects}
-    revised = _revision_times(weeks)
+    revisions = _revisions(weeks)
     workloads = {}
     for key in sorted({*cpu, *memory, *replicas}):
         if key.kind in {"Job", "ReplicaSet"} and key not in present:
@@ -86,10 +86,14 @@ def _workload_levels(objects: Sequence[Object], weeks: History, ends: Floats) ->
             continue
         for container, found in by_container(memory.get(key, ())).items():
             own.memory[container] = packed(on_grid(found, coarse, np.maximum)[coarse_step_of])
+        if key.kind == "ScaledJob" and key in memory:
+            own.replicas = packed(_jobs_at_once(memory[key], weeks)[coarse_step_of])
         if key in cpu:
-            releases = sorted({*_rollout_times(cpu[key], ends), *revised.get(key, ())})
-            own.cpu = packed(_load(on_grid(cpu[key], ends), ends, counts, releases))
-            own.releases = tuple(map(int, releases))
+            rollouts, revised = list(_rollout_times(cpu[key], ends)), revisions.get(key, [])
+            own.cpu = packed(_load(on_grid(cpu[key], ends), ends, counts, [*rollouts, *_start_times(revised)]))
+            # A drain replaces pods too, but gives them no new template.
+            templates = [series for series in revised if series.label("revision") or key.kind == "DaemonSet"]
+            own.releases = tuple(map(int, (*rollouts, *_start_times(templates))))
     return workloads
 
 
@@ -108,13 +112,36 @@ def _rollout_times(cpu: Sequence[Series], ends: Floats) -> Iterator[float]:
         yield from times[first : first + max(steps - 1, 1)].tolist()
 
 
-def _revision_times(weeks: History) -> dict[Key, list[float]]:
-    """Return the steps in which each StatefulSet or DaemonSet got a new template, or had pods replaced."""
-    found: dict[Key, list[float]] = defaultdict(list)
+def _revisions(weeks: History) -> dict[Key, list[Series]]:
+    """Return the series that show when each StatefulSet or DaemonSet got a new template, or had pods replaced."""
+    found: dict[Key, list[Series]] = defaultdict(list)
     for series in weeks.of(Signal.REVISIONS):
         kind = "DaemonSet" if series.label("daemonset") else "StatefulSet"
-        found[Key(kind, series.label("namespace"), series.label(kind.lower()))] += series.times.tolist()
+        found[Key(kind, series.label("namespace"), series.label(kind.lower()))].append(series)
     return found
+
+
+def _start_times(revisions: Sequence[Series]) -> Iterator[float]:
+    """Yield the steps in which pods were replaced. After the first hour of a rollout, its usage counts as load."""
+    began = previous = 0.0
+    for time in sorted({time for series in revisions for time in series.times.tolist()}):
+        if time - previous > _START_OF_RELEASE:
+            began = time
+        previous = time
+        if time - began < _LONGEST_ROLLOUT:
+            yield time
+
+
+def _jobs_at_once(memory: Sequence[Series], weeks: History) -> Floats:
+    """Return a workload's Jobs in each coarse step. No more ran at once than its namespace had such pods."""
+    times, jobs = weeks.coarse_times, {owner_key(series): series for series in memory}
+    counts = on_grid([series._replace(values=np.ones(len(series.times))) for series in jobs.values()], times)
+    for pods in weeks.of(Signal.ONE_OFF_REQUESTS):
+        if (pods.label("namespace"), pods.label("resource")) == (memory[0].label("namespace"), "pods"):
+            most = np.ones(len(times))
+            np.maximum.at(most, np.searchsorted(times, pods.times).clip(max=len(times) - 1), pods.values)
+            counts = np.minimum(counts, most)
+    return counts
 
 
 def _load(cores: Floats, ends: Floats, replicas: Floats | None, releases: Sequence[float]) -> Floats:

@@ -17,6 +17,8 @@ class ReplayedPeak(ReportPart, frozen=True, kw_only=True):
 
     at: int
     workload: str = ""
+    is_usual: bool = True
+    """It is false for a peak that came once, or before a scale-out."""
 
 
 NoPeakReason = Literal["left-out", "no-prometheus", "query-failed"]

@@ -4,9 +4,10 @@ import numpy as np
 import pytest
 
 from stowplan_autoscaling.experiment.peak.lending import _sloped, _with_peak
-from stowplan_autoscaling.experiment.peak.levels import Levels, WorkloadLevels, packed
+from stowplan_autoscaling.experiment.peak.levels import Levels, WorkloadLevels, packed, steps_by_day
 from stowplan_autoscaling.experiment.peak.unreplayed import single_peak_notes
-from stowplan_autoscaling.fitting.levels import _load
+from stowplan_autoscaling.fitting import Series
+from stowplan_autoscaling.fitting.levels import _load, _rollout_times, _start_times
 from stowplan_autoscaling.results.usual_peak import day_and_time
 from stowplan_autoscaling.spec.demand import WorstContainer
 from support.weeks import DAY, END, HOUR, on_days, on_weekdays
@@ -60,6 +61,32 @@ def test_the_start_of_a_release_is_no_load():
     cores[[100, 101, 500]] = 6
     load = _load(cores, ENDS, None, [ENDS[100]])
     assert np.flatnonzero(load > 1).tolist() == [500]
+
+
+@pytest.mark.parametrize(
+    ("old", "new", "steps"),
+    [
+        pytest.param(np.r_[:101], np.r_[100:900], [100], id="a quick rollout"),
+        pytest.param(np.r_[:104], np.r_[100:900], [100, 101, 102], id="a slow rollout"),
+        pytest.param(np.r_[:400], np.r_[100:900], [100], id="a paused canary"),
+        pytest.param(np.r_[:100, 200:900], np.r_[100:200], [100, 200], id="a rollback"),
+        pytest.param(np.r_[:50, 70:100], np.r_[100:900], [100], id="a time without pods"),
+    ],
+)
+def test_a_release_lasts_while_pods_are_replaced(old, new, steps):
+    runs = {"old": old, "new": new}
+    cpu = [Series({"owner_name": name}, ENDS[own], np.ones(len(own))) for name, own in runs.items()]
+    assert list(_rollout_times(cpu, ENDS)) == ENDS[steps].tolist()
+
+
+@pytest.mark.parametrize(("steps", "days"), [(np.r_[280:300, 568:588], 2), (np.r_[100 : 100 + 5 * 288 + 3], 5)])
+def test_a_peak_across_the_end_of_a_day_counts_once(steps, days):
+    assert len(steps_by_day(np.isin(np.arange(len(ENDS)), steps))) == days
+
+
+def test_a_rollout_of_hours_hides_only_its_first_hour():
+    replaced = ENDS[np.r_[100:148:2, 500]]
+    assert list(_start_times([Series({}, replaced, np.ones(25))])) == ENDS[np.r_[100:112:2, 500]].tolist()
 
 
 def largest_jump(means):

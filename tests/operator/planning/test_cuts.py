@@ -35,6 +35,10 @@ def test_only_less_capacity_or_growth_without_room_is_a_cut(tmp_path, monkeypatc
     weeks.app("api", 0.2, limits={"memory": "1Gi"})
     meta = {"name": "cpu", "namespace": "shop"}
     weeks.cluster.add({"apiVersion": "v1", "kind": "ResourceQuota", "metadata": meta, "spec": {"hard": {"cpu": "10"}}})
+    scoped = {"hard": {"cpu": "1", "pods": "0"}, "scopes": ["NotBestEffort", "Terminating"]}
+    weeks.cluster.add(
+        {"apiVersion": "v1", "kind": "ResourceQuota", "metadata": meta | {"name": "jobs"}, "spec": scoped}
+    )
     monkeypatch.setattr(driver, "STAGES", (stages.review, end))
     with pytest.raises(LoadedError) as ended:
         plan(Inputs(snapshot=weeks.write(tmp_path / "day.stowplan")), str(tmp_path / "out"), Proposal(sets=[edit]))

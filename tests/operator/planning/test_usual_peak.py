@@ -1,6 +1,7 @@
 """A change that is planned on a Monday morning is also judged at the load of a weekday."""
 
 import json
+from dataclasses import replace
 from unittest.mock import create_autospec
 
 import numpy as np
@@ -48,6 +49,15 @@ def shop():
 def with_quota(weeks):
     meta = {"name": "cpu", "namespace": NAMESPACE}
     weeks.cluster.add({"apiVersion": "v1", "kind": "ResourceQuota", "metadata": meta, "spec": {"hard": {"cpu": "10"}}})
+    return weeks
+
+
+def with_node_group(weeks):
+    for node in (value for value in weeks.cluster.objects if value["kind"] == "Node"):
+        node["metadata"]["labels"]["eks.amazonaws.com/nodegroup"] = "main"
+    groups = json.dumps({"nodeGroups": [{"name": "main", "health": {"minSize": 3, "maxSize": 9}}]})
+    meta = {"name": "cluster-autoscaler-status", "namespace": "kube-system"}
+    weeks.cluster.add({"apiVersion": "v1", "kind": "ConfigMap", "metadata": meta, "data": {"status": groups}})
     return weeks
 
 
@@ -130,11 +140,7 @@ def test_a_peak_of_memory_counts_although_cpu_has_its_peak_at_another_time(at_pe
 
 def test_one_autoscaled_workload_among_the_changed_ones_gets_a_run_with_late_pods(at_peak, monkeypatch):
     weeks = TwoWeeks().app("web", on_weekdays(1.0, 0.4), scaler={}).app("api", on_weekdays(0.4, 0.2))
-    for node in (value for value in weeks.cluster.objects if value["kind"] == "Node"):
-        node["metadata"]["labels"]["eks.amazonaws.com/nodegroup"] = "main"
-    groups = json.dumps({"nodeGroups": [{"name": "main", "health": {"minSize": 3, "maxSize": 9}}]})
-    meta = {"name": "cluster-autoscaler-status", "namespace": "kube-system"}
-    weeks.cluster.add({"apiVersion": "v1", "kind": "ConfigMap", "metadata": meta, "data": {"status": groups}})
+    with_node_group(weeks)
     with_late_pods = create_autospec(PeakRun.with_late_pods, side_effect=PeakRun.with_late_pods)
     monkeypatch.setattr(PeakRun, "with_late_pods", with_late_pods)
     assert is_clean(at_peak(weeks, "hpa/web:max=12", "deploy/api:memory=250Mi"))
@@ -320,6 +326,64 @@ def test_a_lower_quota_must_hold_the_usual_peak_of_jobs(at_peak, days, cores, ga
     assert gap_codes(at_peak(weeks, f"resourcequota/cpu:spec.hard.cpu={cores}")) == gaps
 
 
+@pytest.mark.parametrize(
+    ("days", "most", "gaps"), [([2, 9], 5, ["peak-not-replayed"]), ([2, 9], 7, []), (range(14), 5, [])]
+)
+def test_a_smaller_pool_must_hold_the_jobs_that_the_window_lacks(at_peak, days, most, gaps):
+    weeks = with_node_group(limited())
+    job = {"parallelism": 6, "template": {"spec": {"containers": [container(cpu="3")], "restartPolicy": "Never"}}}
+    meta, spec = {"name": "etl", "namespace": NAMESPACE}, {"schedule": "0 10 * * 3", "jobTemplate": {"spec": job}}
+    weeks.cluster.add({"apiVersion": "batch/v1", "kind": "CronJob", "metadata": meta, "spec": spec})
+    weeks.record(Signal.JOB_OWNERS, 1, namespace=NAMESPACE, job_name="etl-1", owner_kind="CronJob", owner_name="etl")
+    owner = {"namespace": NAMESPACE, "owner_kind": "Job", "owner_name": "etl-1", "container": "app"}
+    weeks.record(Signal.LARGEST_MEMORY, on_days(days, MIB, np.nan), **owner)
+    assert gap_codes(at_peak(weeks, f"nodegroup/main:max={most}")) == gaps
+
+
+@pytest.mark.parametrize(("limit", "kinds"), [("4Gi", ["price"]), ("9Gi", [])])
+def test_only_a_cut_is_a_caution_if_no_prometheus_was_found(at_peak, monkeypatch, limit, kinds):
+    connect = Inputs.connect
+    monkeypatch.setattr(
+        Inputs, "connect", lambda *given: replace(connect(*given), absence="there is none", wants_prometheus=True)
+    )
+    found = at_peak(limited(), f"deploy/web:memoryLimit={limit}")
+    assert ([ruling.kind for ruling in found.rulings], found.coverage["proposed"].not_run) == (kinds, "no-prometheus")
+
+
+@pytest.mark.parametrize(("is_released", "harms"), [(True, set()), (False, {"StatefulSet shop/db"})])
+def test_the_start_of_a_stateful_sets_release_is_no_load(at_peak, is_released, harms):
+    weeks, box = limited(), container()
+    box["resources"]["limits"] = {"cpu": "4"}
+    weeks.cluster.workload("db", [Life(-2 * DAY, -2 * DAY + 10)] * 2, 0.0, kind="StatefulSet", containers=[box])
+    owner = {"namespace": NAMESPACE, "owner_kind": "StatefulSet", "owner_name": "db", "container": "app"}
+    weeks.record(Signal.CPU, on_weekdays(3.0, 0.1, hours=(10, 10.25)), **owner)
+    if is_released:
+        weeks.record(Signal.REVISIONS, on_weekdays(1, np.nan, hours=(10, 10.1)), namespace=NAMESPACE, statefulset="db")
+    assert harmed(at_peak(weeks, "sts/db:cpuLimit=1")) == harms
+
+
+@pytest.mark.parametrize(("most", "gaps"), [(3, ["peak-not-replayed"]), (4, [])])
+def test_a_maximum_below_the_usual_jobs_of_a_scaled_job_is_not_evaluated(at_peak, most, gaps):
+    weeks, meta = limited(), {"name": "etl", "namespace": NAMESPACE}
+    job = {"template": {"spec": {"containers": [container()], "restartPolicy": "Never"}}}
+    hours = {"timezone": "UTC", "start": "0 10 * * 3", "end": "0 14 * * 3", "desiredReplicas": "4"}
+    spec = {"jobTargetRef": job, "maxReplicaCount": 9, "triggers": [{"type": "cron", "metadata": hours}]}
+    weeks.cluster.add({"apiVersion": "keda.sh/v1alpha1", "kind": "ScaledJob", "metadata": meta, "spec": spec})
+    weeks.record(Signal.ONE_OFF_REQUESTS, on_days([2, 9], 4, np.nan), namespace=NAMESPACE, resource="pods")
+    for name in "abcdef":
+        weeks.record(Signal.JOB_OWNERS, 1, namespace=NAMESPACE, job_name=name, owner_kind="ScaledJob", owner_name="etl")
+        owner = {"namespace": NAMESPACE, "owner_kind": "Job", "owner_name": name, "container": "app"}
+        weeks.record(Signal.LARGEST_MEMORY, on_days([2, 9], MIB, np.nan), **owner)
+    assert gap_codes(at_peak(weeks, f"scaledjob/etl:spec.maxReplicaCount={most}")) == gaps
+
+
+def test_a_gap_at_a_single_peak_says_how_to_accept_it(at_peak):
+    weeks = limited(memory=on_days([9], 950 * MIB, 100 * MIB), store=TwoWeeks(days=10))
+    found = at_peak(weeks, "deploy/web:memoryLimit=1Gi")
+    assert "may be weekly" in found.gaps["proposed"][0].remedy
+    assert [peak.is_usual for peak in found.summary.replayed] == [False]
+
+
 @pytest.mark.parametrize(("days", "is_said"), [(3, True), (10, False)])
 def test_a_drill_says_if_its_history_lacks_weekdays(tmp_path, days, is_said):
     recording = limited(store=TwoWeeks(days=days)).write(tmp_path / "day.stowplan")
@@ -361,11 +425,18 @@ def test_a_real_prometheus_and_its_recording_give_the_same_peak(at_peak, tmp_pat
     cluster.node("node-0")
     load = on_days([0, 1], 1.3, 0.1)
     cluster.workload("web", [Life()] * 4, lambda seconds: load(MONDAY + seconds), containers=[box])
+    cluster.job("once", DAY, HOUR)
+    for uid, since, until in (("old", 0, DAY), ("new", DAY, 4 * DAY)):
+        cluster.series("kube_pod_created", END + since, since, until, namespace=NAMESPACE, pod="db-0", uid=uid)
     snapshot, history = cluster.write(tmp_path)
     recording = str(tmp_path / "day.stowplan")
     with serving(history, tmp_path / "prometheus") as url:
         live = at_peak(str(snapshot), "deploy/web:replicas=2", prometheus_url=url, end=END + 4 * DAY)
         source = "--snapshot", snapshot, "--prometheus-url", url, *cluster.window[2:]
         invoke("snapshot", *source, "--history=24h", recording)
+    weeks = Inputs(snapshot=recording).connect().recording.levels(END + 4 * DAY)
+    requests = {series.label("resource"): series.values.max() for series in weeks.of(Signal.ONE_OFF_REQUESTS)}
+    assert requests == {"cpu": 1, "pods": 1}
+    assert [(series.label("statefulset"), len(series.times)) for series in weeks.of(Signal.REVISIONS)] == [("db", 1)]
     assert harmed(live) == {WEB}
     assert at_peak(recording, "deploy/web:replicas=2") == live

@@ -130,6 +130,11 @@ class PodUsages:
         return self._known.setdefault(usage, usage)
 
 
+def usage_of_spec(spec: PodSpec) -> PodUsage:
+    """Return the usage of a pod that is yet to be created."""
+    return _usage(spec, pod_requests(spec), DEFAULT_VERSION)
+
+
 def _parts(spec: PodSpec) -> tuple[object, ...]:
     """All that `_usage` reads of a spec, most of it by identity: binding makes a new spec of the same parts."""
     return (

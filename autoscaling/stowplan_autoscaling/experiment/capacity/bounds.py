@@ -4,16 +4,19 @@ from __future__ import annotations
 
 from collections.abc import Iterable
 from math import inf, isfinite
-from typing import TYPE_CHECKING, Final
+from typing import TYPE_CHECKING, Final, NamedTuple
 
 import numpy as np
 
+from stowplan_autoscaling.cluster.admission.pod_usage import usage_of_spec
+from stowplan_autoscaling.cluster.objects.quota import NOT_TERMINATING, TERMINATING, ScopeRequirement
 from stowplan_autoscaling.experiment.measures.footprints import amounts_of
 from stowplan_autoscaling.experiment.measures.pool_use import is_autoscaled, runs_on_every_node
 from stowplan_autoscaling.experiment.pricing.kept_nodes import cluster_bounds
 from stowplan_autoscaling.experiment.pricing.placement import CPU, MEMORY, Placement, size_of
-from stowplan_autoscaling.loading.owners import at
+from stowplan_autoscaling.loading.owners import at, template_of
 from stowplan_autoscaling.loading.queries.limits import limits_of
+from stowplan_autoscaling.loading.typed import typed_object
 from stowplan_scheduler.quantity import NANOS, parse_quantity
 
 if TYPE_CHECKING:
@@ -25,12 +28,21 @@ if TYPE_CHECKING:
 _NODES: Final = "nodes"
 
 
-def quota_bounds(loaded: LoadedSimulation) -> dict[tuple[str, str], float]:
-    """Return the lowest quota for each namespace and resource."""
-    bounds: dict[tuple[str, str], float] = {}
+class Quota(NamedTuple):
+    """What a ResourceQuota bounds: a resource of those pods of a namespace that are in all its scopes."""
+
+    namespace: str
+    resource: str
+    scopes: tuple[ScopeRequirement, ...]
+
+
+def quota_bounds(loaded: LoadedSimulation) -> dict[Quota, float]:
+    """Return the lowest amount of each quota."""
+    bounds: dict[Quota, float] = {}
     for quota in loaded.of("ResourceQuota"):
-        for resource, amount in at(quota.value, "spec", "hard").items():
-            key = quota.namespace, resource.removeprefix("requests.").removeprefix("count/")
+        spec = typed_object(quota).spec
+        for resource, amount in spec.hard.items():
+            key = Quota(quota.namespace, resource.removeprefix("requests.").removeprefix("count/"), spec.requirements)
             bounds[key] = min(bounds.get(key, inf), parse_quantity(amount) / NANOS)
     return bounds
 
@@ -74,8 +86,11 @@ class Room:
         """Return the cores, bytes, GPUs and pods of one pod."""
         return np.append(size_of(self._placement.pod(workload)), 1)
 
-    def charged(self, workload: str, resource: str) -> float:
-        """Return what a quota of a resource counts for one pod."""
+    def charged(self, workload: str, quota: Quota) -> float:
+        """Return what a quota of its namespace counts for one pod."""
+        if not all(self._is_in(workload, scope) for scope in quota.scopes):
+            return 0.0
+        resource = quota.resource
         if not resource.startswith("limits."):
             return requested(self.size(workload), resource)
         manifest, ranges = self._placement.workloads[workload], self._placement.loaded.of("LimitRange")
@@ -96,6 +111,12 @@ class Room:
             per_node = ((allocatable - self._overhead)[:, size > 0] / size[size > 0] + 1e-9).min(axis=1) // 1
             pods += (per_node[per_node > 0] * nodes[per_node > 0]).max(initial=0)
         return 1 / pods if pods else 2.0
+
+    def _is_in(self, workload: str, scope: ScopeRequirement) -> bool:
+        if scope.scope_name not in {TERMINATING, NOT_TERMINATING}:
+            return usage_of_spec(self._placement.pod(workload).spec).matches(scope)
+        has_deadline = "activeDeadlineSeconds" in at(template_of(self._placement.workloads[workload]), "spec")
+        return has_deadline == (scope.scope_name == TERMINATING)
 
     def _table(self, place: str) -> tuple[Floats, Floats]:
         """Return the allocatable amounts of each instance type of a place, and how many such nodes it may have."""

@@ -13,7 +13,7 @@ from stowplan_autoscaling.inputs.keys import BATCH, REPLICATED, Key
 from stowplan_autoscaling.loading.changed_fields import is_lower
 from stowplan_autoscaling.loading.dumps.rebuilding import replicas_of
 
-from .bounds import Room, parallel_pods, pool_bounds, quota_bounds
+from .bounds import Quota, Room, parallel_pods, pool_bounds, quota_bounds
 from .scaling import Scaling
 
 if TYPE_CHECKING:
@@ -60,12 +60,12 @@ class Cuts:
         return (found & kept) - set(changes.stopped)
 
     @cached_property
-    def quotas(self) -> dict[tuple[str, str], float]:
-        """The lower or first quotas of namespaces that have workloads, by namespace and resource."""
+    def quotas(self) -> dict[Quota, float]:
+        """The lower or first quotas of namespaces that have workloads."""
         old, new = quota_bounds(self.today.loaded), quota_bounds(self.after.loaded)
         used = {workload.namespace for workload in self.today.placement.workloads.values()}
-        used.update(namespace for namespace, _ in old)
-        return {key: bound for key, bound in new.items() if bound < old.get(key, inf) and key[0] in used}
+        used.update(quota.namespace for quota in old)
+        return {key: bound for key, bound in new.items() if bound < old.get(key, inf) and key.namespace in used}
 
     @cached_property
     def pools(self) -> set[str]:
@@ -94,9 +94,9 @@ class Cuts:
         if not growing:
             return set()
         found: set[str] = set()
-        for (namespace, resource), bound in quota_bounds(after.loaded).items():
-            sharers = [name for name in most if Key.parse(name).namespace == namespace]
-            if sum(most[name] * room.charged(name, resource) for name in sharers) > bound and self._vary(sharers):
+        for quota, bound in quota_bounds(after.loaded).items():
+            sharers = [name for name in most if Key.parse(name).namespace == quota.namespace]
+            if sum(most[name] * room.charged(name, quota) for name in sharers) > bound and self._vary(sharers):
                 found |= growing.intersection(sharers)
         places = {name: room.places(name) for name in most if not runs_on_every_node(name)}
         shares = {name: most[name] * room.share(room.size(name), own) for name, own in places.items()}
@@ -110,7 +110,7 @@ class Cuts:
     @property
     def affected(self) -> set[str]:
         """The workloads that are cut themselves, that crowd others, or that share a lowered quota or pool."""
-        placement, namespaces = self.today.placement, {namespace for namespace, _ in self.quotas}
+        placement, namespaces = self.today.placement, {quota.namespace for quota in self.quotas}
         found = self.workloads | self.crowding
         found.update(name for name in placement.workloads if Key.parse(name).namespace in namespaces)
         return found.union(*map(self.today.workloads_in, self.pools))

@@ -21,7 +21,7 @@ from stowplan_autoscaling.results.usual_peak import SHORT_HISTORY, PeakCoverage,
 from stowplan_autoscaling.spec.gaps import new_gap
 
 from .choosing import changed_workloads, lower_maximum
-from .doubts import Doubt, Readings
+from .doubts import Doubt, Readings, with_way_to_accept
 from .levels import HOUR, STEP, WEEK, Levels, read_levels, unpacked
 from .replaying import Replays
 from .unreplayed import UnreplayedPeaks, single_peak_notes
@@ -134,6 +134,10 @@ class PeakCheck:
         if doubt is Doubt.CAME_ONCE:
             candidates = [name for name in candidates if self._cuts[name]]
         found = self._replayed(candidates, doubt) if candidates else PeakFindings()
+        for name, own in found.gaps.items():
+            found.gaps[name] = [with_way_to_accept(doubt, gap) for gap in own]
+        for name, peaks in found.replayed.items():
+            found.replayed[name] = [replace(peak, is_usual=False) for peak in peaks]
         harmed: dict[str, dict[str, Gap]] = {}
         for harm in found.harms:
             harmed.setdefault(harm.candidate, {}).setdefault(harm.workload, readings.gap(doubt, harm))

@@ -34,6 +34,13 @@ class Doubt(Enum):
     CAME_ONCE = auto()
 
 
+def with_way_to_accept(doubt: Doubt, gap: Gap) -> Gap:
+    """Return a gap of a doubtful peak, whose remedy also names the doubt."""
+    why = "came once, and may be weekly" if doubt is Doubt.CAME_ONCE else "came before a scale-out"
+    accept = f"That peak {why}. If it will not come again, accept the change with {Term.NO_PEAK}"
+    return gap.model_copy(update={"remedy": ". ".join(filter(None, (gap.remedy, accept)))})
+
+
 class Readings:
     """The recorded history, and the `certain` one, in which more pods share the memory from before a scale-out."""
 

@@ -34,7 +34,8 @@ if TYPE_CHECKING:
 
 _OF_MEMORY: Final = ("memory-peak-unknown", "page-cache-reclaimed")
 _OF_LIMITS: Final = (*_OF_MEMORY, "cpu-bursts-unknown")
-"""These gaps depend on the load, as does a missing node. The window reports all others."""
+_OF_NODES: Final = ("node-not-simulated", "pool-maximum-unknown", "rollout-not-rehearsed")
+"""These gaps depend on the load. The window reports all others."""
 _WITHOUT_LENGTH: Final = {
     "capacityWait": "would have too few replicas",
     "notRunning": "would lack pods",
@@ -77,6 +78,8 @@ class RunReader:
             # How long a killed pod is missing depends on whether a restart frees its memory, which is not known.
             if is_about_memory(harm) or harm.workload not in killed:
                 found.add(self._harm(harm))
+        if report.review is not None and not self._run.workloads:
+            found.open_checks[name] = [own for own in report.review.checks.get(name, ()) if own.name == "pool-size"]
         peak = self._lending.peak
         for check in report.review.findings if report.review and not self._run.workloads else ():
             if check.candidate == name and check.check in {"rollout", "rebuilt"}:
@@ -107,7 +110,7 @@ class RunReader:
                     continue
                 found.milder_gaps[name].append(known)
             found.gaps[name].append(_dated(gap, self._levels.when(self._high_steps(level, at), at)))
-        for missing in (gap for gap in stated if gap.code == "node-not-simulated"):
+        for missing in (gap for gap in stated if gap.code in _OF_NODES):
             gap = new_gap(missing.code, missing.reason, remedy=missing.remedy, workloads=missing.workloads)
             at = self._lending.times_of(next(iter(gap.workloads), "")).cpu
             found.gaps[name].append(_dated(gap, f"on {day_and_time(at)}"))
@@ -173,13 +176,15 @@ class RunReader:
         )
 
     def _release_notes(self, workload: str, level: Floats, is_high: Steps) -> Iterator[Note]:
-        """Yield a note if a weekday and hour of the peak have passed since a release, and the peak stayed away."""
+        """Yield a note if the weekday and hours of the peak have passed since a release, and the peak stayed away."""
         levels = self._levels
         last = levels.times[level > CLEARLY_MORE * levels.peaks(level).window].max(initial=0)
         last = levels.times[is_high].max(initial=last)
         released = min((time for time in levels.of(workload).releases if time > last), default=np.inf)
         was_due = np.roll(is_high, WEEK // STEP) & (levels.times > released)
-        if (was_due & ~np.isnan(unpacked(levels.of(workload).cpu))).any():
+        stayed_away = (was_due & ~np.isnan(unpacked(levels.of(workload).cpu))).sum()
+        # The first minutes of a peak may merely be late.
+        if stayed_away and stayed_away >= np.median(steps_by_day(is_high)):
             since = f"{workload} has not had that peak since its release on {day_and_time(int(released))}"
             remedy = f"if it needs less now, leave out the peak with {Term.NO_PEAK}"
             yield note("released-since-peak", since, remedy=remedy, is_decisive=True)

@@ -201,9 +201,18 @@ class Levels(msgspec.Struct, kw_only=True, dict=True):
 def steps_by_day(is_high: Steps) -> list[int]:
     """Return the number of high steps of each day that has any."""
     # Each day begins at the quietest time, or a peak that lasts across midnight would count twice.
-    first = is_high.reshape(-1, DAY // STEP).sum(axis=0).argmin()
-    days = (np.flatnonzero(is_high) - first) // (DAY // STEP)
-    return list(np.unique(days, return_counts=True)[1])
+    by_time = is_high.reshape(-1, DAY // STEP).sum(axis=0)
+    if not by_time.all():
+        days = (np.flatnonzero(is_high) - by_time.argmin()) // (DAY // STEP)
+        return list(np.unique(days, return_counts=True)[1])
+    # No time is always quiet, so a day begins with its first high step, and may end an hour late.
+    counts, steps = [], np.flatnonzero(is_high)
+    while len(steps):
+        later = steps[steps >= steps[0] + DAY // STEP]
+        counts.append(len(steps) - len(later))
+        is_overrun = later < steps[0] + (DAY + HOUR) // STEP
+        steps = later if is_overrun.sum() * STEP == HOUR else later[~is_overrun]
+    return counts
 
 
 def packed(level: Floats) -> bytes:

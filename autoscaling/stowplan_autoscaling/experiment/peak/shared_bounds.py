@@ -43,11 +43,13 @@ def shared_bound_gaps(levels: Levels, cuts: Cuts) -> Iterator[Gap]:
         return
     old_room, room = Room(cuts.today.placement), Room(cuts.after.placement)
     groups = list(_pods_of(levels, cuts, old_room, room))
-    for (namespace, resource), bound in cuts.quotas.items():
+    for quota, bound in cuts.quotas.items():
+        namespace, resource, _ = quota
+        # Unknown Jobs may be in any scope, except one that is meant to admit no pod.
         charges = [
-            (pods, room.charged(pods.workload, resource) if pods.workload else requested(pods.size, resource))
+            (pods, room.charged(pods.workload, quota) if pods.workload else requested(pods.size, resource))
             for pods in groups
-            if pods.namespace == namespace
+            if pods.namespace == namespace and (pods.workload or bound or not quota.scopes)
         ]
         yield from _gaps(levels, charges, bound, f"the new {resource} quota of {namespace} allows")
     for pool in sorted(cuts.pools):

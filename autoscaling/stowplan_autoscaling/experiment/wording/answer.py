@@ -179,9 +179,9 @@ def _change_blocks(
         edits_by_command = {command_of(found): found.edits for found in subjects[0].candidate.findings}
         correction = correction._replace(edits=edits_by_command.get(correction.command, ()))
     objections = [*harm, *_open_questions(report, verdict, subjects)]
-    change, figures = change_blocks(report, details=details), _figures(report, subjects, details=details)
+    change: list[Block] = [*change_blocks(report, details=details), Paragraph(most_replicas_sentence(report))]
+    figures = _figures(report, subjects, details=details)
     figures.append(Paragraph(f"{rests_on(report, verdict.told)} {week_sentence(report)}".strip(), is_apart=True))
-    change.append(Paragraph(most_replicas_sentence(report)))
     # Of several alternatives, the table is the answer.
     blocks: list[Block] = [*change, *objections, *figures] if len(subjects) == 1 else [*figures, *change, *objections]
     if len(subjects) == 1 and outcome_of(subjects[0]) is Outcome.CAUTION and (test := untested_setting(subjects[0])):

@@ -54,7 +54,9 @@ def _other_days(subjects: Sequence[Subject]) -> str:
     replayed = [run for peak in peaks for run in peak.replayed] if peaks else summary.replayed
     if not replayed:
         return f"From {history}, no busier time was replayed."
-    return f"From {history}, the usual peak of {_places(replayed)} was checked too."
+    if usual := [peak for peak in replayed if peak.is_usual]:
+        return f"From {history}, the usual peak of {_places(usual)} was checked too."
+    return f"From {history}, an earlier peak of {_places(replayed)} was checked too."
 
 
 def _places(replayed: Sequence[ReplayedPeak]) -> str:
