@@ -19,7 +19,7 @@ from stowplan_autoscaling.experiment.peak.levels import LEVELS_FILE
 from stowplan_autoscaling.experiment.today.detectors import dump_findings
 from stowplan_autoscaling.experiment.today.pool_sizes import pool_sizes
 from stowplan_autoscaling.experiment.today.started import read_cluster
-from stowplan_autoscaling.inputs.config_maps import HPA_SYNC_PERIOD
+from stowplan_autoscaling.inputs.config_maps import FORBIDDEN, HPA_SYNC_PERIOD
 from stowplan_autoscaling.inputs.errors import InputError
 from stowplan_autoscaling.inputs.formats.yaml_writer import dumped
 from stowplan_autoscaling.inputs.keys import LONG_RUNNING, Key
@@ -392,6 +392,8 @@ def _check_nodes(objects: Sequence[Object], source: str) -> None:
     if not any(
         value["kind"] == "Node" or is_pool_kind(value["kind"], value.get("apiVersion", "")) for value in objects
     ):
+        if "nodes" in snapshot_data(objects).get(FORBIDDEN, "").split(","):
+            raise InputError(source, "", "", "RBAC forbade listing its nodes: ask for the list permission on them")
         message = (
             "has no nodes, which `kubectl get all` and `kubectl get pods` leave out. Take a whole snapshot with "
             "`stowplan snapshot cluster.json`; or put this file into a folder, add the output of "

@@ -14,11 +14,13 @@ from stowplan_autoscaling.ecosystem import clouds
 from stowplan_autoscaling.ecosystem.workloads import WORKLOAD_KINDS
 from stowplan_autoscaling.edits.edit import Identity, written_key
 from stowplan_autoscaling.fitting.snapshot import Object
+from stowplan_autoscaling.inputs.config_maps import FORBIDDEN
 from stowplan_autoscaling.inputs.errors import FieldError, shown
 from stowplan_autoscaling.inputs.keys import BATCH, CONVERTED
 from stowplan_autoscaling.loading.changed_fields import SCHEDULER
 from stowplan_autoscaling.loading.owners import RECORDED_POD, at, controller_in, target_in, template_in
 from stowplan_autoscaling.loading.pools.group_objects import AUTOSCALER, GROUP, is_group_object
+from stowplan_autoscaling.loading.schedulers.running import snapshot_data
 from stowplan_autoscaling.loading.schema.fields import RULES
 from stowplan_autoscaling.loading.schema.kinds import KINDS, Role
 from stowplan_autoscaling.spec.errors import some_of
@@ -225,6 +227,8 @@ class Lookup:
             # A written patch also matches `default`, where Kustomize has objects without a namespace.
             named = [namespace for namespace in wanted.namespaces if namespace != "default"] or wanted.namespaces
             path = "/".join((*named[-1:], wanted.name))
+            if resource := self._forbidden(wanted.kind):
+                raise FieldError("", f"RBAC forbade listing {resource}: ask for the list permission on them")
             if self._has_pods_of(wanted):
                 problem = f"the snapshot has only the pods of {wanted.kind} {path}"
                 raise FieldError("", f"{problem}: `stowplan snapshot` writes a whole one")
@@ -247,6 +251,11 @@ class Lookup:
         if kind not in _KINDS.values():
             return None
         return self._by_key.get(written_key(value)._replace(kind=kind, name=str(reference.get("name"))))
+
+    def _forbidden(self, kind: str) -> str:
+        """Return the resource of a kind if RBAC kept it out of the snapshot, and an empty text otherwise."""
+        forbidden = snapshot_data(self.objects).get(FORBIDDEN, "").split(",")
+        return next((row.resource for row in KINDS if row.kind == kind and row.resource in forbidden), "")
 
     def _has_pods_of(self, wanted: Reference) -> bool:
         """Return whether a pod or a ReplicaSet shows a workload that is not among the objects."""
