@@ -62,7 +62,7 @@ def test_every_type_of_the_table_is_priced_by_its_own_row():
     ("kind", "zone", "price", "words"),
     [
         ("m5.large", "eu-central-1a", 0.11424, "list prices of July 2026 in eu-central-1;"),
-        ("m5.large", "xx-north-9a", 0.096, "in us-east-1, as xx-north-9a is not known"),
+        ("m5.large", "xx-north-9a", 0.096, "in us-east-1, as the region is not known"),
         ("z9.large", "eu-central-1a", 0.11424, "flat rates per vCPU and GiB in eu-central-1 (for z9.large)"),
         ("ccx13", "eu-central-1a", 0.096, "flat rates per vCPU and GiB (for ccx13)"),
     ],
@@ -97,6 +97,7 @@ def test_a_pool_without_nodes_gets_the_families_that_it_names_or_widely_sold_one
     [
         ({}, {"cpu": "3", "memory": "12Gi"}, "m7i.xlarge"),
         ({ARCH: "arm64"}, {"cpu": "1"}, "c6g.large"),
+        ({ARCH: "arm64", AWS + "family": "c7g"}, {"cpu": "1"}, "c7g.large"),
         ({}, {"nvidia.com/gpu": "1"}, "g4dn.xlarge"),
         ({AWS + "gpu-name": "a10g"}, {"nvidia.com/gpu": "1"}, "g5.xlarge"),
     ],
@@ -115,6 +116,29 @@ def test_a_pool_gets_widely_sold_families_for_what_a_change_newly_allows(tmp_pat
     candidates = [{"name": "x", "objects": [node_pool(needs(ARCH, "In", "amd64", "arm64"))]}]
     loaded = load(tmp_path, *objects, catalog="", candidates=candidates, candidate="x")
     assert families(loaded) == {"c7i", "m7i", "r7i", "c6g", "m6g", "r6g"}
+
+
+def test_a_widened_pool_keeps_the_families_that_it_named(tmp_path):
+    objects = dumped(node_pool(needs(AWS + "family", "In", "m5", "m6a"))), dumped_node()
+    candidates = [{"name": "x", "objects": [node_pool(needs(ARCH, "In", "amd64"))]}]
+    assert families(load(tmp_path, *objects, catalog="", candidates=candidates, candidate="x")) >= {"m5", "m6a"}
+
+
+def test_the_table_adds_no_type_to_a_pool_with_stated_prices(tmp_path):
+    (tmp_path / "prices.csv").write_text("type,price\nm5.large,0.1\nc5.large,0.1\nt2.xlarge,0.1\nm6g.medium,0.1\n")
+    loaded = load(tmp_path, node_pool(), dumped_node(), catalog="", prices={"file": "prices.csv"})
+    assert families(loaded) == {"m5", "c5"}
+
+
+@pytest.mark.parametrize(("model", "flat"), [("nvidia-tesla-t4", set()), ("nvidia-tesla-v100", {"n1-standard-2"})])
+def test_only_the_t4_has_a_list_price_on_n1(tmp_path, model, flat):
+    node = dumped_node(kind="n1-standard-2", pool="", **{"cloud.google.com/gke-accelerator": model})
+    assert load(tmp_path, node, catalog="").estimation.flat == flat
+
+
+def test_a_pool_of_the_simulation_may_name_a_type_of_the_table(tmp_path):
+    pools = [{"name": "main", "instanceTypes": ["n4-standard-4"]}]
+    assert families(load(tmp_path, deployment(), catalog="", nodePools=pools)) == {"n4"}
 
 
 def test_a_pod_of_another_pool_adds_no_family(tmp_path):

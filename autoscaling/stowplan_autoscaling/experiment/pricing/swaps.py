@@ -64,14 +64,17 @@ def doubt_about_swaps(before: LoadedSimulation, after: LoadedSimulation, evidenc
         if move.name in flat:
             return PriceDoubt(f"there is no price for {move.name or 'nodes without a type'}", remedy)
     for _, new in of_families:
-        if new.name in after.estimation.for_pods - before.estimation.for_pods:
+        if new.name in after.estimation.for_pods:
             reason = f"other pods may not move to {new.family}, which the pool has not bought so far"
             return PriceDoubt(reason, f"select their architecture, or name a catalog with {Term.CATALOG}", inf)
-    if of_spot := _of_spot(of_families, before, after, evidence):
+    if of_spot := _of_spot(swaps, before, after, evidence):
         is_asked = any(old.is_edited or new.is_edited for old, new in of_spot)
         amount = inf if is_asked else _SPOT_SPREAD * sum(new.rise for new in dict.fromkeys(new for _, new in of_spot))
         return PriceDoubt("spot prices do not follow the list prices of their families", remedy, amount)
-    discounts = {old: _lost_discount(old, new) for old, new in of_families if estimated & {old.name, new.name}}
+    discounts: dict[_Move, float] = {}
+    for old, new in of_families:
+        if estimated & {old.name, new.name}:
+            discounts[old] = max(discounts.get(old, 0.0), _lost_discount(old, new))
     if any(discounts.values()):
         family = max(discounts, key=discounts.__getitem__).family
         reason = f"{family.upper()} gets up to {_SUSTAINED_USE[family]:.0%} off for sustained use"
@@ -133,7 +136,13 @@ def _of_spot(
     estimated = {name for name, terms, _ in before.estimated_prices | after.estimated_prices if terms == SPOT}
     old_spot, new_spot = _spot_types(before), _spot_types(after)
     of_spot = ((old, new) for old, new in swaps if old.name in old_spot and new.name in new_spot)
-    return [(old, new) for old, new in of_spot if estimated & {old.name, new.name}]
+    doubtful = []
+    for old, new in of_spot:
+        names = {old.name, new.name}
+        has_one_rate = old.family == new.family and names <= estimated
+        if names & estimated and not has_one_rate:
+            doubtful.append((old, new))
+    return doubtful
 
 
 def _spot_types(loaded: LoadedSimulation) -> set[str]:

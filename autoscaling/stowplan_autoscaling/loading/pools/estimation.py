@@ -37,7 +37,7 @@ class Estimation:
         if cloud:
             rates = cloud_rates()[cloud]
             region = rates.region_of(place)
-            text += f" in {region}" if region else f" in {rates.home}, as {place or 'the region'} is not known"
+            text += f" in {region}" if region else f" in {rates.home}, as the region is not known"
         return text if self.currency == DEFAULT_CURRENCY else f"{text}, not converted to {self.currency}"
 
 

@@ -13,7 +13,8 @@ from stowplan_autoscaling.loading.manifests import Manifest
 from stowplan_autoscaling.loading.node_groups import GROUP_LABEL
 from stowplan_autoscaling.loading.owners import at
 from stowplan_autoscaling.loading.validation.node_labels import check_labels, check_taints, check_value
-from stowplan_autoscaling.prices.generic import GENERIC, generic_types
+from stowplan_autoscaling.prices.generic import GENERIC, generic_types, inferred
+from stowplan_autoscaling.prices.hardware import cloud_of
 from stowplan_autoscaling.spec.base import duplicate
 from stowplan_autoscaling.spec.errors import near
 from stowplan_autoscaling.spec.node_pools import NodePool, duration_of
@@ -23,7 +24,7 @@ from stowplan_scheduler.quantity import parse_quantity
 
 from .group_edits import edit_of, is_edited, is_outdated, with_outdated_nodes
 from .group_kubelets import with_kubelet
-from .instance_types import InstanceTypes, NodeClass
+from .instance_types import InstanceTypes, NodeClass, unknown_type
 from .members import completed, members_of, offering_of
 
 KARPENTER_ZONE: Final = "zone-a"
@@ -88,6 +89,11 @@ def _chosen(pool: NodePool, types: InstanceTypes, field: str) -> list[str]:
         matching = [name for name in known if fnmatchcase(name, pattern)] or [pattern] * (pattern in types)
         if not matching and pattern.startswith(GENERIC):
             matching = types.assume(each for each in generic_types("") if fnmatchcase(each.name, pattern))
+        if not matching and cloud_of(pattern) and not (types.catalog.hardware or types.catalog.complete):
+            shape = inferred(pattern)
+            if shape is None:
+                raise FieldError(f"{field}.instanceTypes[{index}]", unknown_type(pattern, types))
+            matching = types.assume([shape])
         if not matching:
             raise FieldError(
                 f"{field}.instanceTypes[{index}]", f"no instance type {shown(pattern)}{near(pattern, known)}"

@@ -339,10 +339,18 @@ class InstanceTypes:
                 ratios.append((name, price / dollars))
         return [(name, ratio) for name, ratio in ratios if family_of_type(name)] or ratios
 
+    def _has_rates(self, name: str) -> bool:
+        """Return whether the table prices all of a type. Of the GPUs that can be attached to N1, it has only the T4."""
+        family = family_of_type(name)
+        if family is None:
+            return False
+        models = (node.labels.get("cloud.google.com/gke-accelerator") for node in self._nodes.get(name, ()))
+        return bool(family.gpu_model) or all(model in {None, "nvidia-tesla-t4"} for model in models)
+
     def estimation(self, sold: Collection[str]) -> Estimation:
         """Return what the on-demand prices of the types `sold` rest on, as far as they were estimated."""
         places = {name: place for name, place in self._places.items() if name in sold}
-        flat = {name for name in places if family_of_type(name) is None}
+        flat = {name for name in places if not self._has_rates(name)}
         scaled = set(filter(self._is_scaled, places))
         if scaled and not any(family_of_type(name) for name, _ in self._ratios):
             flat |= scaled

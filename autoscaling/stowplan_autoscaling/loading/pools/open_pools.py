@@ -11,11 +11,11 @@ from dataclasses import replace
 
 import msgspec
 
-from stowplan_autoscaling.loading.workloads.pool_use import problem_of
+from stowplan_autoscaling.loading.workloads.pool_use import problem_of, selected_labels
 from stowplan_autoscaling.prices.generic import inferred, names_in_family
-from stowplan_autoscaling.prices.hardware import Cloud
+from stowplan_autoscaling.prices.hardware import TYPE_PREFIXES, Cloud
 from stowplan_autoscaling.prices.rates import Family, cloud_rates, family_name, family_of_type
-from stowplan_autoscaling.supply.pools import MachineType, Pool
+from stowplan_autoscaling.supply.pools import INSTANCE_TYPE_LABEL, MachineType, Pool
 from stowplan_scheduler.objects import Pod, PodSpec
 from stowplan_scheduler.tolerations import find_untolerated_taint
 
@@ -57,7 +57,7 @@ class OpenPool:
         """Return the pool with more families for the pods that fit none of its types, such as the first GPU pod."""
         tolerating = [pod for pod in pods if find_untolerated_taint(pool.taints, pod.spec.tolerations) is None]
         unfit = _unfit(tolerating, pool)
-        for names in self._spare() if unfit else ():
+        for names in self._spare(unfit) if unfit else ():
             present = {machine.name for machine in pool.types}
             spare = replace(pool, types=machines([name for name in names if name not in present]))
             still_unfit = _unfit(unfit, spare)
@@ -71,11 +71,13 @@ class OpenPool:
                 break
         return pool
 
-    def _spare(self) -> Iterator[list[str]]:
-        """Yield the types that run elsewhere in the cluster, and then the widely sold groups."""
+    def _spare(self, pods: Iterable[Pod]) -> Iterator[list[str]]:
+        """Yield the types that run elsewhere in the cluster, the widely sold groups, and those that pods may select."""
         yield from ([name] for name in self._allowed(self._types.names))
         yield from self._widely_sold(with_gpus=False)
         yield from self._widely_sold(with_gpus=True)
+        if any(key.startswith((*TYPE_PREFIXES, INSTANCE_TYPE_LABEL)) for pod in pods for key in selected_labels(pod)):
+            yield from (self._allowed(self._names(families)) for families in self._groups.values())
 
     def _widely_sold(self, *, with_gpus: bool, passed_over: Filter | None = None) -> Iterator[list[str]]:
         """Yield the allowed types of the table's first group that has any, for each architecture and GPU model."""

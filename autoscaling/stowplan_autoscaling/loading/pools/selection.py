@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import re
 from collections.abc import Collection, Iterable, Iterator, Mapping, Sequence
 from functools import partial
 from typing import Any, Final
@@ -28,6 +29,11 @@ _DEFAULT_ZONES: Final = ("zone-a", "zone-b", "zone-c")
 _OPTIONAL: Final = ("-gpu-count", "-gpu-name", "-gpu-manufacturer", "-local-nvme", "-accelerator-")
 """A type without such a label has no such device. If it lacks any other label, its value is just not known."""
 _FAMILIES: Final = ("/instance-family", "/sku-series", MACHINE_FAMILY)
+_OFFERED_BY_A_BOOK: Final = re.compile(
+    r"[cmr]([5-9]|1\d)[a-z-]*\.(\d*x)?large|t(3|3a|4g)\.\w+"
+    r"|(e2|n2|n2d)-(highcpu|standard|highmem)-\d+|Standard_[DE]\d+[adps]*_v[3-6]"
+)
+"""A row of a price book is enough to offer these types. Answers at stated prices must not change as the table grows."""
 
 Labels = Mapping[str, str]
 
@@ -77,13 +83,15 @@ def allowed_types(
     if not types.catalog.hardware and not types.catalog.complete:
         is_priced = bool(types.book.rows) or any(types.price(name, "", ON_DEMAND) is not None for name in known)
         named = types.assume(filter(None, map(generic.inferred, _named(requirements))))
-        known += named + types.assume(filter(None, (generic.inferred(row.instance_type) for row in types.book.rows)))
+        in_book = [row.instance_type for row in types.book.rows if _OFFERED_BY_A_BOOK.fullmatch(row.instance_type)]
+        known += named + types.assume(filter(None, map(generic.inferred, in_book)))
         found = _meeting(requirements, known, types, node_class)
         if not found or not (is_priced or types.has_own):
             cloud = max(map(cloud_of, running or found), default=node_class.cloud)
             if cloud in cloud_rates():
                 open_pool = OpenPool(cloud, types, partial(allowed, requirements))
                 own = [name for name in (*running, *_named(requirements)) if name in types]
+                own += types.assume(filter(None, map(generic.inferred, _named(before))))
                 known = open_pool.choose(own, None if before == requirements else partial(allowed, before)) or known
             else:
                 shapes = {_shape(types, name) for name in found}
