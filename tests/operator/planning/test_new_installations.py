@@ -2,15 +2,18 @@
 
 import json
 from collections import Counter
+from types import SimpleNamespace
 
 import pytest
 import yaml
 
 from stowplan_autoscaling.drills.peak import held
 from stowplan_autoscaling.drills.targets import targets_after_fix
+from stowplan_autoscaling.edits.origins import Origins
 from stowplan_autoscaling.experiment import plan_of
 from stowplan_autoscaling.experiment.confidence.manifests import manifest_notes
 from stowplan_autoscaling.loading.queries.cron_triggers import HOUR
+from stowplan_autoscaling.results.findings.causes.pod_rules import _spread_first
 from stowplan_operator.planning import Inputs, prepared
 from stowplan_scheduler.timestamps import format_time
 from support.commands import invoke
@@ -40,9 +43,9 @@ def cron(start="0 * * * *", end="20 * * * *"):
     return {"type": "cron", "metadata": {"timezone": "UTC", "start": start, "end": end, "desiredReplicas": "4"}}
 
 
-def weekly_job():
+def weekly_job(schedule="0 3 * * 0"):
     job = {"spec": {"template": {"spec": {"containers": CONTAINERS, "restartPolicy": "Never"}}}}
-    return manifest("batch/v1", "CronJob", "report", schedule="0 3 * * 0", jobTemplate=job)
+    return manifest("batch/v1", "CronJob", "report", schedule=schedule, jobTemplate=job)
 
 
 def spread(key, app="web"):
@@ -103,6 +106,43 @@ def test_what_may_make_other_pods_is_named(tmp_path):
     assert missing.startswith("Any pods of CronJob shop/report, Prometheus shop/metrics are not simulated")
 
 
+@pytest.mark.parametrize(("schedule", "is_named"), [("15 0 * * 1", True), ("15 * * * *", False), ("0 3 * * 0", False)])
+def test_a_rare_job_that_is_due_in_the_run_is_named_as_overcounted(tmp_path, schedule, is_named):
+    notes = manifest_notes(loaded(tmp_path, deployment(), weekly_job(schedule)))
+    assert ("overcounted-jobs" in {note.code for note in notes}) == is_named
+
+
+@pytest.mark.parametrize(("fields", "replicas"), [({}, 3), ({"idleReplicaCount": 0}, 0)])
+def test_keda_raises_zero_replicas_to_its_minimum(tmp_path, fields, replicas):
+    queue = scaler("web", QUEUE, minimum=3)
+    queue["spec"] |= fields
+    (web,) = loaded(tmp_path, deployment(replicas=0), queue).of("Deployment")
+    assert web.value["spec"]["replicas"] == replicas
+
+
+@pytest.mark.parametrize("advanced", [{}, {"scalingModifiers": {"formula": "queue + clock", "target": "1"}}])
+def test_a_cron_trigger_in_a_formula_with_an_unknown_metric_is_named(tmp_path, advanced):
+    mixed = scaler("web", QUEUE | {"name": "queue"}, cron() | {"name": "clock"})
+    mixed["spec"]["advanced"] = advanced
+    notes = manifest_notes(loaded(tmp_path, deployment(), mixed))
+    assert ("missing-pods" in {note.code for note in notes}) == bool(advanced)
+
+
+@pytest.mark.slow
+def test_what_a_change_adds_without_its_pods_is_named(tmp_path):
+    (tmp_path / "job.json").write_text(json.dumps(weekly_job()))
+    text = answer(tmp_path, [deployment()], "plan", "-f", tmp_path / "job.json")
+    assert "pods of CronJob shop/report are not simulated" in text
+
+
+@pytest.mark.parametrize("is_pinned", [True, False])
+def test_a_workload_that_can_use_one_zone_gets_no_min_domains(tmp_path, is_pinned):
+    zone = loaded(tmp_path, deployment()).pools[0].types[0].offers[0].zone
+    found = loaded(tmp_path, deployment(replicas=3, nodeSelector={ZONE: zone} if is_pinned else {}))
+    remedy = _spread_first(ZONE, SimpleNamespace(objects=list(found.of("Deployment")), origins=Origins(found)))
+    assert ("minDomains" in remedy.text) != is_pinned
+
+
 @pytest.mark.slow
 def test_each_autoscaler_is_simulated_or_keeps_the_written_replicas(tmp_path):
     scalers = {
@@ -129,7 +169,11 @@ def test_a_wrong_selector_is_mended_everywhere_and_each_command_names_a_source(t
     again = invoke("compare", "-f", tmp_path / "out/simulation.yaml", "--no-report", "--results", tmp_path / "out")
     (report,) = json.loads((tmp_path / "out/comparison.json").read_text())["candidates"]
     (found,) = (found for found in report["findings"] if found["cause"] == "spread-selector")
-    assert [edit["key"].partition("[")[2] for edit in found["edits"]] == ["0].labelSelector", "1].labelSelector"]
+    assert [edit["key"].partition("[")[2] for edit in found["edits"]] == [
+        "0].labelSelector",
+        "0].minDomains",
+        "1].labelSelector",
+    ]
     assert "stowplan plan --snapshot MANIFESTS --" in again.stdout
 
 

@@ -30,6 +30,7 @@ if TYPE_CHECKING:
     from stowplan_autoscaling.loading.load import LoadedSimulation
 
 _DAY: Final = 24 * 3600
+_UNKNOWN_PODS: Final = ("missing-pods", "held-replicas", "overcounted-jobs")
 _FEWER: Final = 0.99
 _MORE: Final = 1.01
 _SAME_SPOT_SHARE: Final = 0.01
@@ -41,7 +42,15 @@ def notes_of(plan: Plan, bands: Bands, of_changes: Sequence[Note], *, is_estimat
     of_input = [note("input-warning", text, is_decisive=True) for text in recording.notes] if recording else []
     of_prices = _spot_discount(plan, bands) if is_estimate else ()
     general = _general(plan, bands, is_estimate=is_estimate)
-    return *assumed_load_notes(plan.first), *of_prices, *of_changes, *of_input, *general
+    of_manifests = dict.fromkeys([*assumed_load_notes(plan.first), *_unknown_pods_of_changes(plan)])
+    return *of_manifests, *of_prices, *of_changes, *of_input, *general
+
+
+def _unknown_pods_of_changes(plan: Plan) -> Iterator[Note]:
+    """Yield the notes about pods that the price of changed manifests may count wrongly."""
+    for name, loaded in plan.loaded.items():
+        if name != plan.baseline and loaded.spec.has_manifests_alone:
+            yield from (found for found in manifest_notes(loaded) if found.code in _UNKNOWN_PODS)
 
 
 def assumed_load_notes(loaded: LoadedSimulation) -> Iterator[Note]:

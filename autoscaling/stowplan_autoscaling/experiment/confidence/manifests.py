@@ -12,7 +12,7 @@ from stowplan_autoscaling.loading.pools.assumed import ASSUMED_POOL, POOL_DESCRI
 from stowplan_autoscaling.loading.queries.cron_triggers import WEEK, cron_scalers, period_of
 from stowplan_autoscaling.loading.schema.fields import has_no_bearing
 from stowplan_autoscaling.loading.schema.kinds import kind_of
-from stowplan_autoscaling.loading.workloads.schedules import idle_schedules
+from stowplan_autoscaling.loading.workloads.schedules import idle_schedules, schedules_of
 from stowplan_autoscaling.results.notes import Note, note
 from stowplan_autoscaling.spec.errors import some_of
 from stowplan_autoscaling.text.durations import seconds
@@ -51,7 +51,15 @@ def _has_missing_pods(found: Manifest, loaded: LoadedSimulation) -> bool:
         return is_custom and not has_no_bearing(found.kind, found.api_version, found.name)
     if found.kind == "CronJob" and not at(found.value, "spec").get("suspend"):
         return bool(idle_schedules(found.value, loaded.spec.start, loaded.spec.start + loaded.spec.duration - 1))
+    if found.kind == "ScaledObject" and any(schedules_of(found.value)):
+        return all(scaler.described != found.described for scaler in loaded.of("ScaledObject"))
     return found.kind in {"ScaledJob", "ReplicationController"}
+
+
+def _is_overcounted(job: Manifest, loaded: LoadedSimulation) -> bool:
+    """Return whether a CronJob is due in the run, but not in the next period of the same length."""
+    end = loaded.spec.start + loaded.spec.duration
+    return not _has_missing_pods(job, loaded) and bool(idle_schedules(job.value, end, end + loaded.spec.duration - 1))
 
 
 def _scaling_notes(loaded: LoadedSimulation) -> Iterator[Note]:
@@ -65,6 +73,9 @@ def _scaling_notes(loaded: LoadedSimulation) -> Iterator[Note]:
     if names := [job.described for job in jobs if not _has_missing_pods(job, loaded)]:
         text = f"the pods of {some_of(names, 2)} are assumed to run for a minute, and longer runs would cost more"
         yield note("run-time", text, is_decisive=True)
+    if names := [job.described for job in jobs if _is_overcounted(job, loaded)]:
+        text = f"the price counts a run of {some_of(names, 2)} every {seconds(loaded.spec.duration / SECOND)}"
+        yield note("overcounted-jobs", f"{text}, which is more often than scheduled", is_decisive=True)
     scalers = [cron.scaler for cron in cron_scalers(loaded.objects)]
     if names := [scaler.described for scaler in scalers]:
         yield note("cron-triggers", f"the run begins at the busiest time of the cron triggers of {some_of(names, 2)}")

@@ -192,10 +192,20 @@ class Freezer:
         spec = at(scaler.value, "spec")
         least = spec.get("minReplicas") or spec.get("minReplicaCount")
         can_grow = target is not None and target.kind in REPLICATED and isinstance(least, int)
-        if can_grow and target is not None and 0 < replicas_of(target) < int(least or 0) <= MAX_PODS:
+        fewest = 0 if self._starts_from_zero(scaler) else 1
+        if can_grow and target is not None and fewest <= replicas_of(target) < int(least or 0) <= MAX_PODS:
             self._owners.objects[name] = changed(target, ("spec", "replicas"), least)
         if self._spec.has_manifests_alone and scaler.kind == "ScaledObject" and target is not None:
             self._keep_cron_triggers(scaler, replicas_of(self._owners.objects[name]))
+
+    def _starts_from_zero(self, scaler: Manifest) -> bool:
+        """Return whether KEDA raises a new workload from zero replicas to its minimum, even with no active trigger."""
+        if not self._spec.has_manifests_alone or scaler.kind != "ScaledObject":
+            return False
+        try:
+            return at(scaler.value, "spec").get("idleReplicaCount") is None and not scaled_object_of(scaler).is_paused
+        except InputError:
+            return False
 
     def _keep_cron_triggers(self, scaler: Manifest, replicas: int) -> None:
         """Let the cron triggers of a frozen ScaledObject still scale its workload above these replicas."""

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Iterator
+from dataclasses import replace
 from functools import partial
 from typing import Final
 
@@ -22,7 +23,7 @@ from stowplan_autoscaling.edits.remedy import (
 from stowplan_autoscaling.loading.dumps.rebuilding import replicas_of
 from stowplan_autoscaling.loading.manifests import Manifest
 from stowplan_autoscaling.loading.owners import at, entries, template_of
-from stowplan_autoscaling.loading.workloads.pool_use import pod_of
+from stowplan_autoscaling.loading.workloads.pool_use import pod_of, problem_of
 from stowplan_autoscaling.supply.pools import HOSTNAME_LABEL
 from stowplan_scheduler.names import ZONE_LABEL
 from stowplan_scheduler.selectors import LabelQuery
@@ -80,12 +81,42 @@ def _own_labels(problem: Problem, workload: Manifest) -> Values:
     neighbours = (found for found in problem.origins.loaded.objects if found.namespace == workload.namespace)
     labels = [at(template, "metadata", "labels") for template in map(template_of, neighbours) if template]
     constraints = pod_of({}, at(template_of(workload), "spec")).spec.topology_spread_constraints
-    return {
-        f"spec.template.spec.topologySpreadConstraints[{index}].labelSelector": selector
-        for index, rule in enumerate(constraints)
-        if rule.topology_key == problem.evidence["key"]
-        or not any(map(LabelQuery.of(rule.label_selector).matches, labels))
-    }
+    values: dict[str, str] = {}
+    for index, rule in enumerate(constraints):
+        if rule.topology_key != problem.evidence["key"] and any(
+            map(LabelQuery.of(rule.label_selector).matches, labels)
+        ):
+            continue
+        path = f"spec.template.spec.topologySpreadConstraints[{index}]"
+        values[f"{path}.labelSelector"] = selector
+        if (
+            rule.topology_key == ZONE_LABEL
+            and rule.min_domains is None
+            and _needs_min_domains(ZONE_LABEL, problem.origins, rule.when_unsatisfiable)
+            and len(_usable_zones(workload, problem.origins)) >= _MIN_DOMAINS
+        ):
+            values[f"{path}.minDomains"] = str(_MIN_DOMAINS)
+    return values
+
+
+def _mend_selectors(problem: Problem) -> Remedy:
+    remedy = on_templates(_own_labels, _OWN_LABELS)(problem)
+    if any(key.endswith(".minDomains") for _, key, _ in remedy.settings):
+        return replace(remedy, text=remedy.text + min_domains_advice(ZONE_LABEL, problem.origins))
+    return remedy
+
+
+def _usable_zones(workload: Manifest, origins: Origins) -> set[str]:
+    """Return the zones in which a pool offers a node that suits the workload's pods."""
+    spec = at(template_of(origins.template_holder(workload)), "spec")
+    selector = at(spec, "nodeSelector")
+    usable: set[str] = set()
+    for pool in origins.loaded.pools:
+        for zone in {offer.zone for machine in pool.types for offer in machine.offers} - usable:
+            pod = pod_of({}, {**spec, "nodeSelector": {**selector, ZONE_LABEL: zone}})
+            if selector.get(ZONE_LABEL, zone) == zone and not problem_of(pod, pool):
+                usable.add(zone)
+    return usable
 
 
 def _per_revision(problem: Problem, workload: Manifest) -> Values:
@@ -174,6 +205,9 @@ def _spread_first(topology: str, problem: Problem) -> Remedy:
     """Spread the first workload, unless volumes tie its pods down. One constraint already makes a long command."""
     for workload in problem.objects[:1]:
         if traits_of(workload.kind).rolls_out and not at(workload.value, "spec").get("volumeClaimTemplates"):
+            needs_zones = topology == ZONE_LABEL and _needs_min_domains(topology, problem.origins, "DoNotSchedule")
+            if needs_zones and len(_usable_zones(workload, problem.origins)) == 1:
+                return Remedy()
             text = f"add a topologySpreadConstraint on {topology} to {workload.described}"
             text += min_domains_advice(topology, problem.origins)
             return Remedy(settings=[spread(workload, topology, problem.origins)], text=text, spreads_over=topology)
@@ -305,7 +339,7 @@ NOT_SPREAD: Final = {
 INERT: Final = {
     "spread-selector": Cause(
         "its labelSelector matches no pod",
-        Fix(_OWN_LABELS, on_templates(_own_labels, _OWN_LABELS), is_tried=True),
+        Fix(_OWN_LABELS, _mend_selectors, is_tried=True),
         title="the topology spread constraint of {object} over {key} has no effect",
     ),
     "topology-key": Cause(
