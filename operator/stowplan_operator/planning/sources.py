@@ -18,6 +18,8 @@ from stowplan_autoscaling.fitting.kept import KeptFit
 from stowplan_autoscaling.fitting.levels import Weeks
 from stowplan_autoscaling.fitting.lookback.reducing import LongHistory, days_of
 from stowplan_autoscaling.fitting.nodes.prices import PRICE_SIGNALS
+from stowplan_autoscaling.fitting.output import Output
+from stowplan_autoscaling.fitting.quality.trust import trimmed
 from stowplan_autoscaling.fitting.simulation import LastSnapshot
 from stowplan_autoscaling.fitting.snapshot import Object, dig
 from stowplan_autoscaling.fitting.snapshot_cost import snapshot_cost
@@ -184,7 +186,9 @@ class Sources:
         if window is None:
             return Weeks(None, "no Prometheus was found", "no-prometheus") if self.wants_prometheus else None
         if self.end - self.start >= TWO_WEEKS:
-            return None
+            with_data = trimmed(window, Output())
+            if with_data.end - with_data.start >= 7 * DAY:
+                return None
         return self._weeks_before(window, report, with_load=with_load)
 
     def _weeks_before(self, window: History, report: Report, *, with_load: bool) -> Weeks:

@@ -302,13 +302,27 @@ class Steps:
     def _consult_cluster(self) -> bool:
         """Relate the change to the cluster, and return whether there is one. The diff can answer without it."""
         try:
-            return self._change is not None
+            return self._relate_change()
         except (ConnectionSettingsError, PrometheusError, SnapshotError) as error:
             if self._proposed.needs_cluster:
                 raise
             self._proposed.warnings.append(f"only the manifests were compared: {error}")
             self._proposed.unread_cluster = UnreadCluster(str(error), exists=not isinstance(error, NoClusterError))
             return False
+
+    def _relate_change(self) -> bool:
+        """Return whether the proposal changes the cluster. One that needs no run does not depend on Prometheus."""
+        try:
+            return self.has_change
+        except PrometheusError as error:
+            if self._proposed.needs_cluster or not isinstance(self._inputs, Inputs):
+                raise
+            cluster_alone = replace(self._inputs, no_prometheus=True).connect()
+            self.sources = replace(cluster_alone, absence=error.problem, wants_prometheus=True)
+            has_change = self.has_change
+            if self._proposed.needs_run:
+                raise
+            return has_change
 
     def claim(self) -> None:
         """Create the results directory, and lock it."""

@@ -67,3 +67,8 @@ def test_a_prometheus_that_was_not_found_differs_from_one_that_was_not_wanted(re
     without = replace(recorded, absence="there is none")
     assert levels_of(replace(without, wants_prometheus=True), tmp_path).cause == "no-prometheus"
     assert levels_of(without, tmp_path) is None
+
+
+def test_a_window_of_two_weeks_with_one_day_of_data_does_not_stand_alone(recorded):
+    start = recorded.end - 14 * 86_400
+    assert replace(recorded, start=start).read_weeks(replace(recorded.read_history(), start=start)) is not None

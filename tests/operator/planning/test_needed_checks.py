@@ -13,7 +13,8 @@ from stowplan_autoscaling.fitting.output import Output
 from stowplan_autoscaling.fitting.quality.missing_usage import check_usage
 from stowplan_autoscaling.fitting.snapshot import Owners, key_of
 from stowplan_autoscaling.fitting.workloads import workloads_of
-from stowplan_operator.planning import driver, stages
+from stowplan_operator.planning import Inputs, driver, stages
+from stowplan_operator.prometheus import PrometheusError
 from support.drill_clusters import Cluster
 from support.eks_dump import stored, workload
 from support.priced_clusters import grouped, invoke, plan
@@ -69,6 +70,20 @@ def test_a_forbidden_kind_blocks_the_changes_whose_checks_read_it(tmp_path, forb
     *_, flag, file = commit(tmp_path, cluster.of("Deployment")[0], **pod)
     text = plan(tmp_path, cluster, "-q", "--quick", flag, file, GATE, code=code)
     assert text.startswith(f"Not evaluated: the snapshot lacks {forbidden}" if code else "No harm found")
+
+
+def test_a_static_check_does_not_need_prometheus(tmp_path, monkeypatch):
+    def unreachable(*_):
+        raise PrometheusError("Prometheus: it is down")
+
+    monkeypatch.setattr(Inputs, "endpoint", unreachable)
+    cluster = Cluster(3).deployment("web", 3)
+    cluster.add({"apiVersion": "v1", "kind": "ServiceAccount", "metadata": stored("Pod", "other", {})["metadata"]})
+    cluster.write(tmp_path)
+    options = ["--snapshot", tmp_path / "cluster.json", "--results", tmp_path / "out", "--no-report", GATE]
+    for account, code, word in (("other", 0, "No harm found"), ("absent", 3, "Harm")):
+        change = commit(tmp_path, cluster.of("Deployment")[0], serviceAccountName=account)
+        assert invoke("plan", *options, *change, code=code).stdout.startswith(word)
 
 
 @pytest.mark.parametrize(("key", "code"), [("acme.com/deployed-at", 0), ("acme.com/agent-cpu", 3)])
