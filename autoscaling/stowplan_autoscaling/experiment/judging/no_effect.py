@@ -5,6 +5,7 @@ from __future__ import annotations
 from typing import Final, NamedTuple
 
 from stowplan_autoscaling.results.review import ObjectChange
+from stowplan_autoscaling.results.usual_peak import SHORT_HISTORY
 
 from .subject import Subject
 
@@ -40,7 +41,8 @@ def no_effect(subject: Subject) -> NoEffect | None:
     if not changes or any(map(_replaces_pods, changes)) or not _has_same_runs(subject):
         return None
     is_rehearsed = any(rollout.candidate == candidate.name for rollout in report.review.rehearsed)
-    if is_rehearsed or subject.fixed() or report.rulings_of(candidate.name, "price"):
+    has_side_effect = any(ruling.check != SHORT_HISTORY for ruling in report.rulings_of(candidate.name, "price"))
+    if is_rehearsed or subject.fixed() or has_side_effect:
         return None
     return NoEffect()
 
