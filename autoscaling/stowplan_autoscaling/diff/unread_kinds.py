@@ -7,6 +7,7 @@ from collections.abc import Iterator, Mapping, Sequence
 from typing import TYPE_CHECKING, Final
 
 from stowplan_autoscaling.ecosystem.clouds import node_classes
+from stowplan_autoscaling.ecosystem.workloads import WORKLOAD_KINDS
 from stowplan_autoscaling.inputs.keys import BATCH
 from stowplan_autoscaling.loading.changed_fields import is_lower
 from stowplan_autoscaling.loading.schema.kinds import KINDS
@@ -25,7 +26,7 @@ _READ_FOR_FIELDS: Final = {
     r"template\.metadata\.labels\.|\.ports\.name$": ("Service",),
     r"\.(securityContext|host(Network|PID|IPC|Path|Port)|namespaceSelector)\b": ("Namespace",),
 }
-_WORKLOADS: Final = ("Deployment", "Rollout", "StatefulSet", "DaemonSet", *BATCH)
+_WORKLOADS: Final = tuple(WORKLOAD_KINDS)
 _READ_FOR_KINDS: Final = {
     "NodePool": tuple(row.name for row, _ in node_classes()),
     "Service": _WORKLOADS,
