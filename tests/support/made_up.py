@@ -3,6 +3,8 @@
 Tables follow from the records when their modules are imported, so this needs a process of its own.
 """
 
+from copy import deepcopy
+
 from stowplan_autoscaling.ecosystem.clouds import CLOUDS
 from stowplan_autoscaling.ecosystem.clouds.records import Cloud, Service, Upgrades
 from stowplan_autoscaling.ecosystem.workloads import WORKLOAD_KINDS, WorkloadKind
@@ -35,6 +37,10 @@ def register():
 
         def deployment_of(self, workload, referenced):
             spec = {name: workload["spec"][name] for name in ("replicas", "selector", "template")}
+            spec = deepcopy(spec)
+            for constraint in spec["template"]["spec"].get("topologySpreadConstraints", ()):
+                if FLOCK.revision_label in constraint.get("matchLabelKeys", ()):
+                    constraint["matchLabelKeys"].append("pod-template-hash")
             return {"apiVersion": "apps/v1", "kind": "Deployment", "metadata": workload["metadata"], "spec": spec}
 
     CONVERTERS[FLOCK.name] = Flocks()
