@@ -68,8 +68,11 @@ def doubt_about_swaps(before: LoadedSimulation, after: LoadedSimulation, evidenc
             reason = f"other pods may not move to {new.family}, which the pool has not bought so far"
             return PriceDoubt(reason, f"select their architecture, or name a catalog with {Term.CATALOG}", inf)
     if of_spot := _of_spot(swaps, before, after, evidence):
-        is_asked = any(old.is_edited or new.is_edited for old, new in of_spot)
-        amount = inf if is_asked else _SPOT_SPREAD * sum(new.rise for new in dict.fromkeys(new for _, new in of_spot))
+        amount = _SPOT_SPREAD * sum(new.rise for new in dict.fromkeys(new for _, new in of_spot))
+        if any(old.is_edited or new.is_edited for old, new in of_spot):
+            # A saving stands only if all of today's spot nodes cost a small part of it.
+            spot_share = fmean(run.values.get("spotShare", 0.0) for run in evidence.untouched)
+            amount = spot_share * sum(_monthly(evidence.untouched, evidence.hours).values()) / _NOTABLE
         return PriceDoubt("spot prices do not follow the list prices of their families", remedy, amount)
     discounts: dict[_Move, float] = {}
     for old, new in of_families:
