@@ -5621,6 +5621,10 @@ spec:
                           description: Why the saving may not be real.
                           type: string
                           maxLength: 1000
+                        placement:
+                          description: How a scheduler profile changes where pods land.
+                          type: string
+                          maxLength: 1000
                     maxItems: 16
                     x-kubernetes-list-type: atomic
                   findings:

@@ -14,6 +14,38 @@ RELEASES: Final = "releases"
 Obstacle = Literal["", "quick", "too-many-pods", "stalled"]
 """Why the effect of a profile is not known."""
 
+LandingFigure = Literal[
+    "replicas-on-node", "replicas-in-zone", "free-gpu-nodes", "spot-share", "pool-share", "fullest-node", "most-free"
+]
+
+
+class Landing(ReportPart, frozen=True, kw_only=True):
+    """A figure of where the pods land, as its mean without the profile and with it.
+
+    `subject` is a workload, a pool, "cpu" or "memory". Shares go from 0 to 1, and free room is in cores or bytes.
+    """
+
+    figure: LandingFigure
+    subject: str = ""
+    before: float
+    after: float
+
+    @property
+    def rise(self) -> float:
+        """Return how much higher the figure is with the profile."""
+        return self.after - self.before
+
+
+class NodeLoad(ReportPart, frozen=True, kw_only=True):
+    """A node with its amounts of "cpu" (cores), "memory" (bytes) and "gpu". `released` counts its released pods."""
+
+    name: str
+    pool: str
+    is_spot: bool
+    released: int
+    allocatable: dict[str, float]
+    requested: dict[str, float]
+
 
 class Reading(ReportPart, frozen=True, kw_only=True):
     """A settled cluster. The tuples name the workloads whose several replicas all share one node, or one zone."""
@@ -24,6 +56,10 @@ class Reading(ReportPart, frozen=True, kw_only=True):
     in_one_zone: tuple[str, ...] = ()
     pending: dict[str, int] = msgspec.field(default_factory=dict)
     """The number of pods without a node, by workload."""
+    loads: tuple[NodeLoad, ...] = ()
+    most_on_node: dict[str, int] = msgspec.field(default_factory=dict)
+    """The most replicas that share a node, for each workload that has several."""
+    most_in_zone: dict[str, int] = msgspec.field(default_factory=dict)
 
 
 class ReleaseRun(ReportPart, frozen=True, kw_only=True):
@@ -82,6 +118,9 @@ class AfterReleases(ReportPart, frozen=True, kw_only=True):
     yields_to_replay: bool = False
     """Whether the replay sets the cost, because the profile matters more for Jobs, which no rehearsal has."""
     pending: tuple[PendingWorkload, ...] = ()
+    landings: tuple[Landing, ...] = ()
+    """The figures of where the pods land that clearly differ."""
+    unclear_landings: tuple[Landing, ...] = ()
 
     @property
     def places_pods(self) -> bool:

@@ -67,6 +67,7 @@ class CandidateStatus(Part):
         max_length=32,
     )
     saving_doubt: str = option("", "Why the saving may not be real.", max_length=LONGEST_TEXT)
+    placement: str = option("", "How a scheduler profile changes where pods land.", max_length=LONGEST_TEXT)
 
 
 class FindingStatus(Part):

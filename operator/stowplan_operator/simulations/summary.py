@@ -19,6 +19,7 @@ from stowplan_autoscaling.experiment.judging.subject import Subject
 from stowplan_autoscaling.experiment.wording.answer import causes_of
 from stowplan_autoscaling.experiment.wording.changes import change_lines
 from stowplan_autoscaling.experiment.wording.cluster_answer import cluster_findings
+from stowplan_autoscaling.experiment.wording.landing import landing_sentence
 from stowplan_autoscaling.experiment.wording.predictions import prediction
 from stowplan_autoscaling.experiment.wording.rests_on import rests_on
 from stowplan_autoscaling.experiment.wording.side_effects import open_rulings, side_effects
@@ -91,6 +92,8 @@ def _candidate(subject: Subject) -> dict[str, Any]:
     candidate: dict[str, Any] = {"name": name, "outcome": outcome}
     if lines := _changes(report, name):
         candidate["changes"] = [_bounded(line) for line in lines]
+    if placement := landing_sentence(subject.candidate.after_releases):
+        candidate["placement"] = _bounded(placement)
     decided = candidate_outcome(subject)
     if not report.has_own_goals:
         candidate["headline"] = _HEADLINES[decided.word]

@@ -59,7 +59,7 @@ def test_a_placebo_gets_no_credit_for_the_restart_that_moves_pods_to_it(tmp_path
     assert effect.replayed_rise <= -NODE
     assert effect.rises == (0, 0, 0, 0)
     assert (monthly_difference(report).median, report.verdict.recommended) == (0, "current")
-    assert "No clear saving, even after rollouts" in text
+    assert "No clear saving, even after rollouts, and no clear change in where pods land" in text
     assert "Rollouts alone would free" in text
     assert "Next: keep the cluster as it is" in text
 
@@ -161,3 +161,5 @@ def test_the_undo_of_a_placebo_shows_that_it_saves_nothing(tmp_path):
 def test_no_placebo_is_said_to_save(tmp_path, form, seed):
     report = answer_to_placebo(seed, form, tmp_path)
     assert monthly_difference(report).median == 0
+    effect = report.candidates[1].after_releases
+    assert effect is None or not effect.landings

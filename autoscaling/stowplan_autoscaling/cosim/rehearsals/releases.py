@@ -3,19 +3,24 @@
 from __future__ import annotations
 
 from collections import Counter, defaultdict
-from collections.abc import Callable, Collection, Mapping
+from collections.abc import Callable, Collection, Iterator, Mapping
 from typing import TYPE_CHECKING, Final
 
 from msgspec.structs import replace
 
-from stowplan_autoscaling.cosim.observers.pods import PENDING, READY, STARTING, TERMINATING
+from stowplan_autoscaling.cosim.observers.pods import PENDING, READY, STARTING, TERMINATING, PodLife
+from stowplan_autoscaling.ecosystem.clouds import group_of
 from stowplan_autoscaling.inputs.formats.amounts import HOURS_PER_MONTH
+from stowplan_autoscaling.inputs.gpus import gpus_in
 from stowplan_autoscaling.inputs.keys import Key
 from stowplan_autoscaling.kernel import MINUTE, SECOND
 from stowplan_autoscaling.loading.admission.applying import RESTARTED_AT
+from stowplan_autoscaling.loading.pools.members import POOL_LABELS, offering_of
 from stowplan_autoscaling.results.levels import rounded
-from stowplan_autoscaling.results.releases import Reading
+from stowplan_autoscaling.results.releases import NodeLoad, Reading
+from stowplan_autoscaling.supply.pools import SPOT
 from stowplan_scheduler.names import ZONE_LABEL
+from stowplan_scheduler.resources import Resource
 
 from .next_release import CongestedError, ReleaseRehearsal
 
@@ -135,10 +140,34 @@ class ReleasedCluster(ReleaseRehearsal):
             elif life.state in {STARTING, READY} and life.workload.name in self._released:
                 hosts[life.workload.name].append(life.node)
         replicated = sorted(name for name, own in hosts.items() if len(own) > 1)
+        zones = {name: Counter(filter(None, map(zone_of.get, hosts[name]))) for name in replicated}
         return Reading(
             nodes=len(nodes),
             monthly_cost=rounded(self._assembly.world.recorder.hourly * HOURS_PER_MONTH),
             on_one_node=tuple(name for name in replicated if len(set(hosts[name])) == 1),
             in_one_zone=tuple(name for name in replicated if len({zone_of.get(node) for node in hosts[name]}) == 1),
             pending=dict(sorted(pending.items())),
+            loads=tuple(self._loads(Counter(node for own in hosts.values() for node in own))),
+            most_on_node={name: max(Counter(hosts[name]).values()) for name in replicated},
+            most_in_zone={name: max(counts.values()) for name, counts in zones.items() if counts},
         )
+
+    def _loads(self, released: Counter[str]) -> Iterator[NodeLoad]:
+        pods: defaultdict[str, list[PodLife]] = defaultdict(list)
+        for life in self._assembly.book.lives.values():
+            if life.holds:
+                pods[life.node].append(life)
+        for name, node in self._server.all("Node").items():
+            labels, size = node.metadata.labels, Resource.from_map(node.status.allocatable)
+            yield NodeLoad(
+                name=name,
+                pool=group_of(labels) or next((labels[key] for key in POOL_LABELS if key in labels), ""),
+                is_spot=offering_of(labels).capacity_type == SPOT,
+                released=released[name],
+                allocatable={"cpu": size.milli_cpu / 1000, "memory": size.memory, "gpu": gpus_in(size.scalar or {})},
+                requested={
+                    "cpu": sum(pod.cpu for pod in pods[name]) / 1000,
+                    "memory": sum(pod.memory for pod in pods[name]),
+                    "gpu": sum(pod.gpus for pod in pods[name]),
+                },
+            )

@@ -53,7 +53,9 @@ def stored_releases(folder: str, digest: str) -> ReleaseRun | None:
         run = msgspec.json.decode(Path(folder, _RELEASES_FILE).read_bytes(), type=ReleaseRun)
     except (OSError, msgspec.DecodeError):
         return None
-    return run if run.digest == digest else None
+    # The readings of earlier versions do not say where the pods land.
+    is_whole = len(run.start.loads) == run.start.nodes
+    return run if is_whole and run.digest == digest else None
 
 
 def _without_interruptions(loaded: LoadedSimulation) -> LoadedSimulation:

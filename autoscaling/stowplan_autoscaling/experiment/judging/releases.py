@@ -28,6 +28,7 @@ from stowplan_autoscaling.results.releases import (
 )
 from stowplan_autoscaling.spec.errors import some_of
 
+from .landing import compare_landings
 from .statistics import Sample, Weight, weigh
 
 if TYPE_CHECKING:
@@ -72,6 +73,7 @@ class Rehearsal:
         is_unanimous = min(rises) > 0 or max(rises) < 0
         half_a_node = before.monthly_cost / max(before.nodes, 1) / 2
         freed = [run.start.nodes - _state([run]).nodes for run in self.before]
+        compared = compare_landings(_read(self.before), _read(self.after))
         return replace(
             effect,
             before=before,
@@ -79,6 +81,8 @@ class Rehearsal:
             rises=tuple(map(rounded, rises)),
             is_clear=is_unanimous and abs(fmean(rises)) > half_a_node,
             freed_nodes=rounded(fmean(freed)) if min(freed) > 0 else 0.0,
+            landings=tuple(row.landing for row in compared if row.is_clear),
+            unclear_landings=tuple(row.landing for row in compared if not row.is_clear),
         )
 
     def _pending_today(self) -> Iterator[PendingWorkload]:

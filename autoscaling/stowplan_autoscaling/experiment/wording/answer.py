@@ -35,6 +35,7 @@ from .growth import first_limits, growth_verdict, limit_blocks
 from .harm_cards import CommandOf, gap_card, harm_cards, of_candidates
 from .jobs import job_table
 from .labels import labels_of, with_group_names, with_labels
+from .landing import landing_tables
 from .manifests_answer import is_about_manifests, manifests_answer, of_new_installations
 from .narrowing import narrowed
 from .next_step import Correction, next_step
@@ -181,6 +182,7 @@ def _change_blocks(
     objections = [*harm, *_open_questions(report, verdict, subjects)]
     change: list[Block] = [*change_blocks(report, details=details), Paragraph(most_replicas_sentence(report))]
     figures = _figures(report, subjects, details=details)
+    figures += landing_tables([subject.candidate for subject in subjects], details=details)
     figures.append(Paragraph(f"{rests_on(report, verdict.told)} {week_sentence(report)}".strip(), is_apart=True))
     # Of several alternatives, the table is the answer.
     blocks: list[Block] = [*change, *objections, *figures] if len(subjects) == 1 else [*figures, *change, *objections]

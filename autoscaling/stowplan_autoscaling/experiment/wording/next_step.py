@@ -29,7 +29,7 @@ from .payback import measured_saving
 from .repeating import Asked, GivenChange
 from .restarts import surge_advice
 from .small_changes import awaits_cost
-from .verdict import Outcome, Verdict, outcome_of, stated_change
+from .verdict import Outcome, Verdict, moves_pods, outcome_of, stated_change
 
 _ENOUGH_SEEDS: Final = 8
 _FIELD_OF_KEY: Final = {
@@ -79,6 +79,8 @@ def _step(report: ComparisonReport, verdict: Verdict, asked: Asked, correction: 
         return _with_surge_advice(step, best[0]) if best else step, ""
     if is_load:
         return "plan a higher load, to find the first limit", ""
+    if not best and any(map(moves_pods, subjects)):
+        return "choose by where you want the pods to land, and plan that alternative alone", ""
     if not best:
         return "keep the cluster as it is, or plan other values", ""
     step, command = _to_apply(best[0], asked, is_alone=len(subjects) == 1)
@@ -194,7 +196,7 @@ def _to_apply(subject: Subject, asked: Asked, *, is_alone: bool) -> tuple[str, s
             return "plan again with --seeds 4, to learn what the profile saves", asked.command("plan", "--seeds", "4")
         if releases.obstacle == "stalled" and not releases.places_pods:
             return f"make room for a rollout of {releases.stalled}, and plan again to learn what the profile does", ""
-        if not releases.obstacle and not releases.places_pods:
+        if not releases.obstacle and not releases.places_pods and not releases.landings:
             return _NO_GAIN, ""
     if _is_scoring_without_gain(subject, diff) and not is_undo:
         return _NO_GAIN, ""
@@ -218,12 +220,21 @@ def _how_to_reach_profile(subject: Subject) -> str:
     return ""
 
 
+def _condition(subject: Subject) -> str:
+    """Return the words before the verb of a step that applies a change: what to do first, and what to decide."""
+    condition = ""
+    if outcome_of(subject) is Outcome.CAUTION:
+        condition = "if you accept all effects above, "
+    elif moves_pods(subject):
+        condition = "if you want the pods to land as shown above, "
+    remedy = next((check.remedy for check in candidate_outcome(subject).checks if check.remedy), "")
+    return f"{remedy}. Then, {condition}" if remedy else condition
+
+
 def _how_to_apply(subject: Subject, diff: Sequence[ObjectChange], asked: Asked, *, is_alone: bool) -> tuple[str, str]:
     report, name = subject.report, subject.candidate.name
     patches = asked.patches.get(name)
-    start = "if you accept all effects above, apply" if outcome_of(subject) is Outcome.CAUTION else "apply"
-    if remedy := next((check.remedy for check in candidate_outcome(subject).checks if check.remedy), ""):
-        start = f"{remedy}. Then, {start}"
+    start = f"{_condition(subject)}apply"
     if parts.has_manifests_alone(report):
         edit = f"the patches in {patches.folder}" if patches and not asked.files else "the change"
         return f"{start} {edit} to your manifests. If they already run in a cluster, plan it there first", ""

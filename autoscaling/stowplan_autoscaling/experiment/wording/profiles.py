@@ -50,12 +50,17 @@ def _after_releases(report: ComparisonReport, candidate: CandidateReport) -> Rel
     return candidate.after_releases.after if candidate.after_releases else deciding[0].before
 
 
-def no_saving_sentences(effect: AfterReleases) -> str:
+def no_saving_sentences(effect: AfterReleases, *, has_caution: bool) -> str:
     """Return the headline's sentences about a change of scheduling that does not clearly change the cost."""
     if effect.obstacle:
         return "The profile's saving is not known."
     if effect.places_pods:
         return f"The profile makes room for Pending pods, {ONCE_REPLACED}. It shows no clear saving."
+    if effect.landings:
+        return f"There is no clear saving. {_freed(effect)}".strip()
+    # A caution may be about replicas that gather in only some runs. Results of earlier versions have no figures.
+    if effect.unclear_landings and not has_caution:
+        return f"No clear saving, even after rollouts, and no clear change in where pods land. {_freed(effect)}".strip()
     return f"No clear saving, even after rollouts. {_freed(effect)}".strip()
 
 
@@ -86,21 +91,23 @@ def pending_lines(effect: AfterReleases | None) -> list[str]:
 
 
 def _own_share(effect: AfterReleases, currency: str) -> str:
-    if effect.is_whole_change and not effect.is_clear:
+    leaves_out_jobs = effect.is_whole_change or effect.yields_to_replay
+    if leaves_out_jobs and not effect.is_clear:
         # The headline has the figure of the replay, which shows the Jobs.
         found = (
             f"is not known, because {why_unknown(effect)}" if effect.obstacle else "is not clear, even after rollouts"
         )
-        return f"A saving for Deployments and StatefulSets {found}."
+        saving = "A saving" if effect.is_whole_change else "The profile's own saving"
+        return f"{saving} for Deployments and StatefulSets {found}."
     if effect.obstacle:
         return _unknown(effect)
     if not effect.is_clear:
         return "The profile itself shows no clear saving, even after rollouts."
     amount = f"about {money(abs(effect.rise), currency)} a month ({share_of(effect.share or 0.0)})"
-    if effect.is_whole_change:
+    if leaves_out_jobs:
         amount = f"about {money(abs(effect.rise), currency)} a month"
     does = f"save {amount}" if effect.rise < 0 else f"cost {amount} more"
-    subject = "For Deployments and StatefulSets, the profile" if effect.is_whole_change else "The profile itself"
+    subject = "For Deployments and StatefulSets, the profile" if leaves_out_jobs else "The profile itself"
     return f"{subject} would {does}, {ONCE_REPLACED}."
 
 

@@ -36,6 +36,7 @@ from stowplan_autoscaling.text.clauses import sentence
 from . import parts
 from .effect import no_effect_clause, untested_setting
 from .governed import governed_outcome
+from .landing import landing_sentence
 from .predictions import check_prediction, failed_checks, measured_harms, prediction
 from .profiles import no_saving_sentences, with_credited_cost
 from .restarts import bill_sentences
@@ -152,7 +153,10 @@ def _of_alternatives(report: ComparisonReport, subjects: Sequence[Subject]) -> V
         return Verdict([f"Caution: {clause}."], Outcome.CAUTION.badge, [clause])
     outcomes = outcomes_verdict(report)
     first, doubt = outcomes.sentences
-    return Verdict([first, "None is clearly better than the cluster as it is.", doubt], outcomes.badge)
+    summary = "None is clearly better than the cluster as it is."
+    if any(map(moves_pods, subjects)):
+        summary = "None clearly saves, but the pods would land differently."
+    return Verdict([first, summary, doubt], outcomes.badge)
 
 
 def _as_best(best: Subject, subjects: Sequence[Subject]) -> str:
@@ -182,6 +186,14 @@ def stated_change(subject: Subject) -> float:
     return outcome.cost.monthly if outcome and outcome.cost else 0.0
 
 
+def moves_pods(subject: Subject) -> bool:
+    """Return whether a change passes, and clearly changes where pods land without saving money."""
+    releases = subject.candidate.after_releases
+    if releases is None or not releases.landings or is_open(subject.report, subject.candidate.name):
+        return False
+    return not releases.places_pods and stated_change(subject) >= 0
+
+
 def _stored(report: ComparisonReport) -> Sequence[str]:
     return report.verdict.sentences or [report.verdict.summary]
 
@@ -204,7 +216,7 @@ def _safety(subject: Subject) -> Verdict:
     if outcome is Outcome.NO_HARM:
         if report.review is not None and not subject.has_run:
             return Verdict(["No harm found.", _why_no_run(report.review, subject.candidate.name)], outcome.badge)
-        return Verdict(["No harm found.", _effect(subject), bill_sentences(subject)], outcome.badge)
+        return Verdict(["No harm found.", *_effect_with_landing(subject), bill_sentences(subject)], outcome.badge)
     if outcome is Outcome.HARM:
         clause, rest = _worst_harm(subject)
     elif outcome is Outcome.CAUTION:
@@ -217,6 +229,16 @@ def _safety(subject: Subject) -> Verdict:
     if (doubt := parts.far_off(report.backtest)) != clause:
         rest.append(sentence(doubt))
     return Verdict([f"{outcome.word}: {clause}.", *rest], outcome.badge, [clause])
+
+
+def _effect_with_landing(subject: Subject) -> list[str]:
+    """Return the sentences on the cost and, unless it falls, on where the pods land. The first is for the headline."""
+    effect = _effect(subject)
+    if not moves_pods(subject):
+        return [effect]
+    landing = landing_sentence(subject.candidate.after_releases)
+    sentences = [effect, landing] if stated_change(subject) > 0 else [landing, effect]
+    return [" ".join(sentences).strip()] if _fits(f"{Outcome.NO_HARM.word}.", *sentences) else sentences
 
 
 def _why_no_run(review: Review, name: str) -> str:
@@ -319,7 +341,8 @@ def _effect(subject: Subject) -> str:
         return f"{now} at first. {later}" if later else f"{now}."
     if cost is not None and is_clear(candidate, cost):
         return later or "The cost is about the same."
-    if of_cost := later or (no_saving_sentences(releases) if releases else ""):
+    has_caution = outcome_of(subject) is Outcome.CAUTION
+    if of_cost := later or (no_saving_sentences(releases, has_caution=has_caution) if releases else ""):
         return of_cost
     news = governed_outcome(subject) or requests_sentence(report, candidate) or _gains(report, candidate)
     if cost is not None and bill_sentences(subject) and not (rebuilt and rebuilt.has_other_cost):
