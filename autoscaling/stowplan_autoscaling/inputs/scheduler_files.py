@@ -14,6 +14,7 @@ from .errors import InputError
 from .formats.json_reader import plain_documents
 from .managed_schedulers import provider_of, read_setting
 from .managed_schedulers.provider import with_default_profile
+from .talos import NO_CONFIGURATION, read_talos
 
 _V1BETA2: Final = f"{GROUP}/v1beta2"
 _BETAS: Final = (_V1BETA2, f"{GROUP}/v1beta3")
@@ -37,7 +38,7 @@ def configuration_text(text: str, source: str) -> tuple[str, list[str]]:
         return text, []
     if documents and _is_configuration(documents[0][1]) and documents[0][1].get("apiVersion") not in _BETAS:
         return text, []
-    found = [each for place, value in documents for each in find_configurations(value, place)]
+    found = [each for place, value in without_talos(documents, source) for each in find_configurations(value, place)]
     if len(found) > 1:
         places = "; ".join(place.removeprefix(f"{source}: ") for place, _ in found[:5])
         raise InputError(source, "", "", f"holds {len(found)} {CONFIGURATION_KIND}s ({places}): keep one in the file")
@@ -45,6 +46,16 @@ def configuration_text(text: str, source: str) -> tuple[str, list[str]]:
         return text, []
     value, notes = in_v1(found[0][1], found[0][0])
     return json.dumps(value), [f"{found[0][0]}: {note}" for note in notes]
+
+
+def without_talos(documents: list[tuple[str, Any]], source: str) -> list[tuple[str, Any]]:
+    """Return a file's places and documents, with only the scheduler's part of those of Talos. Raises InputError."""
+    talos = read_talos([value for _, value in documents], source)
+    if talos is None:
+        return documents
+    if not talos.objects and talos.default is None:
+        raise InputError(source, "", "", NO_CONFIGURATION)
+    return [(source, value) for value in talos.objects or [talos.default]]
 
 
 def find_configurations(value: Any, place: str) -> Iterator[tuple[str, dict[str, Any]]]:

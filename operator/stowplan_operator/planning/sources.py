@@ -50,7 +50,12 @@ from stowplan_operator.snapshot.redaction import redact_dump
 from stowplan_operator.snapshot.writing import SnapshotResult
 from stowplan_scheduler.plugins.registry import load_third_party
 
-from .proposal.scheduler_baseline import read_scheduler_config, with_scheduler_config
+from .proposal.scheduler_baseline import (
+    read_scheduler_config,
+    second_schedulers,
+    with_scheduler_config,
+    with_second_schedulers,
+)
 from .proposal.scheduler_documents import SchedulerDocument
 from .question import DEFAULT_LOOKBACK
 
@@ -77,6 +82,8 @@ class Cluster:
     objects: list[Object]
     listing: SnapshotResult = field(default_factory=SnapshotResult)
     age_warning: str | None = None
+    second_schedulers: Mapping[str, Object] = field(default_factory=dict)
+    """The profiles that its ConfigMaps held before they were redacted."""
 
     @property
     def warnings(self) -> list[str]:
@@ -124,9 +131,12 @@ class Sources:
     def read_cluster(self, report: Report = silent) -> Cluster:
         """Reads the snapshot file, or lists the cluster without one. Raises InputError, SnapshotError."""
         cluster = self._read_objects(report)
-        if self.scheduler is None:
-            return cluster
-        return replace(cluster, objects=with_scheduler_config(cluster.objects, self.scheduler, cluster.listing.notes))
+        objects = cluster.objects
+        if self.scheduler is not None:
+            objects = with_scheduler_config(objects, self.scheduler, cluster.listing.notes)
+        if cluster.second_schedulers:
+            objects = with_second_schedulers(objects, cluster.second_schedulers)
+        return replace(cluster, objects=objects)
 
     def _read_objects(self, report: Report) -> Cluster:
         if (recording := self.recording) is not None:
@@ -138,7 +148,9 @@ class Sources:
             objects = read_objects(file, skip=skipped.append if Path(file).is_dir() else None)
             if self.endpoint is None:
                 objects = with_assumed_pool(objects)
-            return Cluster(redact_dump(objects), SnapshotResult(notes=with_few_skips(skipped)))
+            notes = with_few_skips(skipped)
+            profiles = second_schedulers(objects, notes)
+            return Cluster(redact_dump(objects), SnapshotResult(notes=notes), second_schedulers=profiles)
         with TemporaryDirectory(prefix="stowplan-") as folder:
             path = Path(folder, "cluster.json")
             listing = write_snapshot(self.connection, path, report=report)

@@ -17,7 +17,7 @@ from typing import Any, Final
 from stowplan_autoscaling.inputs.errors import InputError, shown
 from stowplan_autoscaling.inputs.formats.json_reader import plain_documents
 from stowplan_autoscaling.inputs.managed_schedulers import provider_of
-from stowplan_autoscaling.inputs.scheduler_files import find_configurations, in_v1
+from stowplan_autoscaling.inputs.scheduler_files import find_configurations, in_v1, without_talos
 from stowplan_scheduler.config.schema import API_VERSION as CONFIGURATION_VERSION
 from stowplan_scheduler.config.schema import CONFIGURATION_KIND
 
@@ -48,7 +48,8 @@ class ProfileDocument:
 
 def read_documents(text: str, source: str) -> list[ProfileDocument]:
     """All documents of a YAML or JSON text, in order. Raises InputError, also if there is none."""
-    objects = [each for place, value in plain_documents(text.encode(), source) for each in _objects(value, place)]
+    written = without_talos(plain_documents(text.encode(), source), source)
+    objects = [each for place, value in written for each in _objects(value, place)]
     others = [(place, value) for place, value in objects if not _is_profile(value)]
     if embedded := [each for place, value in others for each in find_configurations(value, place)]:
         objects = [*((place, value) for place, value in objects if _is_profile(value)), *embedded]

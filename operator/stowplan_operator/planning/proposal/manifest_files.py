@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import json
 import re
 import sys
 from collections.abc import Mapping, Sequence
@@ -17,10 +18,13 @@ from stowplan_autoscaling.diff.packaged import FILE
 from stowplan_autoscaling.edits.edit import Identity
 from stowplan_autoscaling.fitting.snapshot import Object, dig, read_objects
 from stowplan_autoscaling.inputs.errors import InputError
+from stowplan_autoscaling.inputs.formats.json_reader import plain_documents
 from stowplan_autoscaling.inputs.formats.sources import STDIN, Progress, find_files, open_source
 from stowplan_autoscaling.inputs.formats.yaml_reader import MAX_DEPTH, MAX_DOCUMENTS, read_yaml
+from stowplan_autoscaling.inputs.talos import MAY_BE_TALOS, NO_CONFIGURATION, TalosFile, read_talos
 from stowplan_autoscaling.loading.owners import at
 from stowplan_autoscaling.text.terms import Term
+from stowplan_scheduler.config.schema import CONFIGURATION_KIND
 
 Files = dict[str, list[Object]]
 
@@ -83,6 +87,7 @@ def read_side(paths: Sequence[str], *, is_compared: bool, texts: Mapping[str, st
     Flaws are kept for later if `is_compared`.
     """
     side, texts = Side(), texts or {}
+    of_talos: dict[str, TalosFile] = {}
     on_disk = [path for path in paths if path not in texts]
     for path in dict.fromkeys([*(find_files(on_disk) if on_disk else ()), *(path for path in paths if path in texts)]):
         source = "stdin" if path == STDIN else path
@@ -90,6 +95,9 @@ def read_side(paths: Sequence[str], *, is_compared: bool, texts: Mapping[str, st
             piped: bytes | None = texts[path].encode(errors="replace")
         else:
             piped = contents_of(path) if path in paths and (path == STDIN or Path(path).is_fifo()) else None
+        if talos := _talos_file(path, piped, source):
+            of_talos[source] = talos
+            continue
         skipped: list[str] = []
         try:
             if piped is None:
@@ -108,7 +116,44 @@ def read_side(paths: Sequence[str], *, is_compared: bool, texts: Mapping[str, st
         _check_depth(objects, source)
         side.skipped += skipped
         side.files[source] = [_named(each) for each in objects]
+    _add_talos(of_talos, side)
+    if of_talos and not is_compared and not any(side.files.values()):
+        raise InputError(next(iter(of_talos)), "", "", NO_CONFIGURATION)
     return side
+
+
+def _talos_file(path: str, piped: bytes | None, source: str) -> TalosFile | None:
+    """Return what counts of a Talos configuration, or None for any other file. Raises InputError."""
+    if piped is None and not Path(path).is_file():
+        return None
+    try:
+        data = contents_of(path) if piped is None else piped
+        documents = plain_documents(data, source) if MAY_BE_TALOS.search(data) else []
+    except InputError:
+        # The reader of manifests reports this, or skips the file.
+        return None
+    return read_talos([value for _, value in documents], source)
+
+
+def _add_talos(files: Mapping[str, TalosFile], side: Side) -> None:
+    """Add the scheduler of Talos files once, although each node of the control plane may have a file with it."""
+    if not files:
+        return
+    known = [value for objects in side.files.values() for value in objects]
+    for source, talos in files.items():
+        new = [value for value in talos.objects if value not in known]
+        known += new
+        side.files[source] = _read_piped(
+            json.dumps({"apiVersion": "v1", "kind": "List", "items": new}).encode(), source
+        )
+    defaults = [(source, talos.default) for source, talos in files.items() if talos.default]
+    if defaults and all(value["kind"] != CONFIGURATION_KIND for value in known):
+        source, default = defaults[0]
+        side.files[source].append(default)
+    side.skipped.append("only the scheduler's part of a Talos configuration is planned")
+    if settings := [setting for talos in files.values() for setting in talos.node_settings]:
+        checksum = _checksum(json.dumps(settings, sort_keys=True).encode())
+        side.others.append(_file(f"with Talos' settings of nodes ({checksum})", b""))
 
 
 def _read_piped(data: bytes, source: str) -> list[Object]:

@@ -7,11 +7,13 @@ from typing import TYPE_CHECKING, Any, Final
 
 from stowplan_autoscaling.edits.component import manifest_of
 from stowplan_autoscaling.fitting.cluster_version import cluster_version
+from stowplan_autoscaling.fitting.snapshot import key_of
 from stowplan_autoscaling.inputs import config_maps
 from stowplan_autoscaling.inputs.errors import InputError
 from stowplan_autoscaling.inputs.formats.json_reader import plain_documents
 from stowplan_autoscaling.inputs.formats.sources import STDIN, Progress, open_source
 from stowplan_autoscaling.inputs.leaves import Object
+from stowplan_autoscaling.inputs.scheduler_files import profiles_by_name, without_talos
 from stowplan_autoscaling.loading.schedulers.routing import Routing, profile_label
 from stowplan_autoscaling.loading.schedulers.running import (
     RunningSchedulers,
@@ -23,6 +25,9 @@ from stowplan_autoscaling.loading.schedulers.running_profiles import in_one_sche
 from stowplan_autoscaling.spec.errors import some_of
 from stowplan_operator.resources.documents import configuration_of
 from stowplan_operator.resources.profile_status import LEFT_OUT, lacks_scheduler
+from stowplan_scheduler.config.schema import CONFIGURATION_KIND
+from stowplan_scheduler.defaulting import DEFAULT_SCHEDULER_NAME
+from stowplan_scheduler.plugins.registry import load_third_party
 
 from .manifest_files import Files
 from .scheduler_documents import SchedulerDocument, documents_in, is_profile
@@ -39,7 +44,7 @@ def read_scheduler_config(path: str, third_party: Mapping[str, PluginFactory]) -
     if path == STDIN:
         raise InputError("--scheduler-config", "", "", "must name a file, not standard input")
     with open_source(path, max_bytes=_LARGEST_FILE, stdin=None, progress=Progress(None, 0)) as opened:
-        values = [value for _, value in plain_documents(opened.stream.read(), path)]
+        values = [value for _, value in without_talos(plain_documents(opened.stream.read(), path), path)]
     documents = documents_in({"items": values}, path, third_party)
     if len(documents) != 1:
         message = (
@@ -61,6 +66,34 @@ def with_scheduler_config(objects: Sequence[Object], document: SchedulerDocument
     if document.hpa_sync_period:
         data[config_maps.HPA_SYNC_PERIOD] = document.hpa_sync_period
     return with_snapshot_data(objects, data)
+
+
+def second_schedulers(objects: Sequence[Object], warnings: list[str]) -> dict[str, Object]:
+    """Return the profiles in the ConfigMaps among unredacted objects, as a chart brings them for its own scheduler."""
+    holders = {
+        str(key_of(value)): [value]
+        for value in objects
+        if value["kind"] == "ConfigMap"
+        and key_of(value).name != config_maps.SNAPSHOT
+        and CONFIGURATION_KIND in str(value.get("data"))
+    }
+    if not holders:
+        return {}
+    profiles: dict[str, Object] = {}
+    for document in _active_documents(holders, load_third_party(), warnings):
+        if names := sorted(document.profiles.keys() - {DEFAULT_SCHEDULER_NAME}):
+            stored = profiles_by_name(_stored(document, warnings))
+            profiles |= {name: stored[name] for name in names}
+            warnings.append(f"the cluster is assumed to run {some_of(names)} as in {document.source}")
+    return profiles
+
+
+def with_second_schedulers(objects: Sequence[Object], profiles: Mapping[str, Object]) -> list[Object]:
+    """Return the objects of a cluster that also runs these profiles. One that it is known to run stays as it is."""
+    running = running_schedulers(objects, load_third_party())
+    merged = sharing_a_queue({**profiles, **running.kube_profiles}.values())
+    configuration = {**(running.kube_scheduler or {}), **configuration_of(merged)}
+    return with_snapshot_data(objects, {config_maps.KUBE_SCHEDULER: configuration})
 
 
 def with_base_schedulers(
