@@ -14,6 +14,7 @@ from stowplan_autoscaling.experiment.judging.subject import Subject
 from stowplan_autoscaling.inputs.keys import Key
 from stowplan_autoscaling.inputs.replica_bounds import SCALER_GROUPS
 from stowplan_autoscaling.results.coverage import GapReport
+from stowplan_autoscaling.results.notes import Note
 from stowplan_autoscaling.results.report import FixEdit
 from stowplan_autoscaling.results.review import ObjectChange
 from stowplan_autoscaling.spec.errors import some_of
@@ -38,6 +39,7 @@ _FIELD_OF_KEY: Final = {
     ("ScaledObject", "max"): "maxReplicaCount",
     ("ScaledObject", "min"): "minReplicaCount",
 }
+_SCHEDULER_KINDS: Final = ("Scheduler", "KubeSchedulerConfiguration", "SchedulerConfiguration", "EKSControlPlane")
 _NO_GAIN: Final = "keep the cluster as it is, unless you want the change for another reason than its cost"
 
 
@@ -206,6 +208,23 @@ def _to_apply(subject: Subject, asked: Asked, *, is_alone: bool) -> tuple[str, s
     return step, command
 
 
+def _note_of(subject: Subject, code: str) -> Note | None:
+    own = (note for note in subject.report.notes if subject.candidate.name in note.candidates or not note.candidates)
+    return next((note for note in own if note.code == code), None)
+
+
+def _on_managed_cluster(subject: Subject, managed: Note, diff: Sequence[ObjectChange], asked: Asked) -> str:
+    """Return the step for a change of the default scheduler, whose file the cluster's provider does not take."""
+    facts = list(managed.clauses)
+    if any(change.kind not in _SCHEDULER_KINDS for change in diff):
+        facts.append("apply the rest of the change as usual")
+    if patches := asked.patches.get(subject.candidate.name):
+        facts.append(f"the planned files are in {patches.folder}, and their undo is in {patches.undo}")
+    elif asked.undo:
+        facts.append(f"the undo is in {asked.undo}")
+    return f"{_condition(subject)}{managed.remedy}. {sentence(*facts)}".removesuffix(".")
+
+
 def _how_to_reach_profile(subject: Subject) -> str:
     """Return the step without which a profile would not place the pods that it did in the runs, or ""."""
     settings = {change.path: change.value for change in subject.candidate.changes}
@@ -214,6 +233,8 @@ def _how_to_reach_profile(subject: Subject) -> str:
         return (
             f"Once the profile runs, set schedulerName: {name} in the pod templates of {workloads}, or it gets no pod"
         )
+    if idle := _note_of(subject, "idle-profile"):
+        return sentence(*idle.clauses, idle.remedy).removesuffix(".")
     releases = subject.candidate.after_releases
     if releases is not None and releases.places_pods:
         return "Then restart the other workloads, since a profile moves no running pod"
@@ -234,12 +255,13 @@ def _condition(subject: Subject) -> str:
 def _how_to_apply(subject: Subject, diff: Sequence[ObjectChange], asked: Asked, *, is_alone: bool) -> tuple[str, str]:
     report, name = subject.report, subject.candidate.name
     patches = asked.patches.get(name)
+    if managed := _note_of(subject, "managed-scheduler"):
+        return _on_managed_cluster(subject, managed, diff, asked), ""
     start = f"{_condition(subject)}apply"
     if parts.has_manifests_alone(report):
         edit = f"the patches in {patches.folder}" if patches and not asked.files else "the change"
         return f"{start} {edit} to your manifests. If they already run in a cluster, plan it there first", ""
-    notes = (note for note in report.notes if name in note.candidates or not note.candidates)
-    if patches is not None and any(note.code == "owner" for note in notes):
+    if patches is not None and _note_of(subject, "owner"):
         return f"{start} the values in {patches.folder} through the owner that is named above", ""
     if patches is None:
         what = some_of(asked.files, 2) if asked.files else "it" if is_alone else "the best one"
