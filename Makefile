@@ -287,7 +287,7 @@ test-rebuilt: venv ## 150 random edits of pools, policies and placement, checked
 	PYTHONPATH=tests $(BIN)/python -m support.rebuilt_trial $(ARGS)
 
 .PHONY: check-rates
-check-rates: venv ## print the built-in rates that differ from a catalog's prices (CATALOG=FILE ARGS="--region eu-west-1")
+check-rates: venv ## print the built-in rates, pod limits, GPUs and disks that differ from a catalog (CATALOG=FILE ARGS="--region eu-west-1")
 	@PYTHONPATH=tests $(BIN)/python -m support.check_rates $(CATALOG) $(ARGS)
 
 .PHONY: bench-plan

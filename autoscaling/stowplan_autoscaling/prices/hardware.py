@@ -8,7 +8,7 @@ from dataclasses import dataclass, field, replace
 from typing import Final, NamedTuple
 
 from stowplan_autoscaling.ecosystem.clouds import CLOUDS, node_classes
-from stowplan_autoscaling.ecosystem.clouds.gcp import MACHINE_FAMILY
+from stowplan_autoscaling.ecosystem.clouds.gcp import ACCELERATOR, MACHINE_FAMILY
 from stowplan_autoscaling.inputs.errors import FieldError, shown
 from stowplan_scheduler.names import label_value_errors
 
@@ -83,6 +83,8 @@ class Hardware:
         labels = {prefix + key: value for key, value in traits.items()}
         if self.cloud == "gcp" and "family" in traits:
             labels[MACHINE_FAMILY] = traits["family"]
+        if self.cloud == "gcp" and traits.get("gpu-name", "").startswith("nvidia-"):
+            labels[ACCELERATOR] = traits["gpu-name"]
         return labels
 
 

@@ -6,11 +6,12 @@ import re
 import tomllib
 from collections.abc import Mapping
 from dataclasses import dataclass
+from fnmatch import fnmatchcase
 from functools import cache, cached_property, lru_cache
 from importlib.resources import files
 from typing import Any
 
-from .hardware import Cloud, Hardware, cloud_of, gpu_traits, traits_of_name
+from .hardware import Cloud, Hardware, cloud_of, traits_of_name
 
 
 @dataclass(frozen=True, kw_only=True)
@@ -25,8 +26,11 @@ class Family:
     per_gpu: float
     gpu_model: str
     gib_per_cpu: float
-    nvme_per_cpu: int
+    nvme_per_cpu: float
     sizes: tuple[str, ...]
+    pods_by_size: Mapping[str, str]
+    nvme_by_size: Mapping[str, str]
+    labels: Mapping[str, str]
 
     @cached_property
     def name(self) -> str:
@@ -46,8 +50,9 @@ class Family:
         else:
             cpus, gib, gpus = int(size), int(size) * self.gib_per_cpu, 1 if self.gpu_model else 0
             label = aws_size(cpus) if self.cloud == "aws" else size
-        traits = gpu_traits(self.gpu_model, "nvidia") if gpus else {}
-        if self.cloud == "aws" and not gpus:
+        traits = {"gpu-name": self.gpu_model, "gpu-manufacturer": "nvidia"} if gpus else {}
+        if self.cloud == "aws":
+            traits["hypervisor"] = "nitro"
             # The letter after the generation names the processor, as in m6a and m6g.
             traits["cpu-manufacturer"] = {"a": "amd", "g": "aws"}.get(self.pattern[2], "intel")
         return Hardware(
@@ -56,8 +61,9 @@ class Family:
             memory=round(gib * 1024),
             cloud=self.cloud,
             gpus=gpus,
-            local_storage=cpus * self.nvme_per_cpu,
-            traits=traits,
+            local_storage=int(self.nvme_by_size.get(label, cpus * self.nvme_per_cpu)),
+            pods=int(self.pods_by_size.get(label, 0)),
+            traits={**traits, **self.labels},
         )
 
 
@@ -104,6 +110,8 @@ def family_of_type(instance_type: str) -> Family | None:
     """Return the row that prices a type. A size that no row lists, such as a custom one, gets its family's first."""
     cloud, name = cloud_of(instance_type), family_name(instance_type)
     rows = [row for row in cloud_rates()[cloud].families if row.name == name] if cloud else []
+    # One series of Azure can have sizes with different GPUs, such as NV12ads_A10_v5 and NV12ads_V710_v5.
+    rows = [row for row in rows if cloud != "azure" or not row.gpu_model or fnmatchcase(instance_type, row.pattern)]
     return next((row for row in rows if instance_type in row.shapes), rows[0] if rows else None)
 
 
@@ -119,17 +127,28 @@ def _cloud_rates(cloud: Cloud, part: Mapping[str, Any]) -> CloudRates:
         home=part["home"],
         factors=_factors(part["factors"]),
         exceptions={region: _factors(text) for region, text in part["exceptions"].items()},
-        families=tuple(_family(cloud, row) for row in rows),
+        families=tuple(_family(cloud, row, part) for row in rows),
     )
 
 
 def _factors(text: str) -> dict[str, float]:
+    return {name: float(factor) for name, factor in _entries(text).items()}
+
+
+def _entries(text: str) -> dict[str, str]:
+    """Return the values of a text such as "a,b=1 c=2" by name."""
     entries = (entry.split("=") for entry in text.split())
-    return {name: float(factor) for names, factor in entries for name in names.split(",")}
+    return {name: value for names, value in entries for name in names.split(",")}
 
 
-def _family(cloud: Cloud, row: str) -> Family:
+def _family(cloud: Cloud, row: str, part: Mapping[str, Any]) -> Family:
     pattern, group, per_cpu, per_gib, per_gpu, model, memory, nvme, *sizes = row.split()
+    own_names = {group, pattern.removesuffix(".*")}
+
+    def listed_in(table: str) -> dict[str, str]:
+        texts = (text for names, text in part.get(table, {}).items() if own_names.intersection(names.split(",")))
+        return _entries(" ".join(texts))
+
     return Family(
         cloud=cloud,
         pattern=pattern,
@@ -139,6 +158,9 @@ def _family(cloud: Cloud, row: str) -> Family:
         per_gpu=float(per_gpu),
         gpu_model="" if model == "-" else model,
         gib_per_cpu=float(memory),
-        nvme_per_cpu=int(nvme),
+        nvme_per_cpu=float(nvme),
         sizes=tuple(sizes),
+        pods_by_size=listed_in("pods"),
+        nvme_by_size=listed_in("nvme"),
+        labels=listed_in("labels"),
     )

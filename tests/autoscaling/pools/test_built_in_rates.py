@@ -162,3 +162,33 @@ def test_the_check_of_the_table_prints_only_the_rates_that_are_off(tmp_path, cap
     printed = capsys.readouterr().out
     assert "c5.*: -49% in eu-central-1" in printed
     assert "m5.*" not in printed
+
+
+def test_the_check_of_the_table_prints_the_facts_that_differ(tmp_path, capsys):
+    catalog = tmp_path / "catalog.csv"
+    header = "name,vcpus,memory_mib,interfaces,ipv4_per_interface,local_nvme_gb,gpus"
+    catalog.write_text(f"{header}\nt3.medium,2,4096,3,6,,\ng5.xlarge,4,16384,4,15,250,1\ng6.xlarge,4,16384,3,6,9,2\n")
+    assert check_rates.main([str(catalog)]) == 1
+    assert capsys.readouterr().out.splitlines()[:-1] == [
+        "g6.xlarge: pod limit: 58 in the table, and 17 in the catalog",
+        "g6.xlarge: GPUs: 1 in the table, and 2 in the catalog",
+        "g6.xlarge: GB of local disks: 250 in the table, and 9 in the catalog",
+    ]
+
+
+@pytest.mark.parametrize(
+    ("name", "label", "value"),
+    [
+        ("g6e.xlarge", AWS + "gpu-memory", "45776"),
+        ("m4.large", AWS + "hypervisor", "xen"),
+        ("Standard_NC4as_T4_v3", "karpenter.azure.com/sku-gpu-name", "T4"),
+        ("g2-standard-4", "karpenter.k8s.gcp/instance-gpu-name", "nvidia-l4"),
+        ("a2-highgpu-1g", "cloud.google.com/gke-accelerator", "nvidia-tesla-a100"),
+    ],
+)
+def test_a_type_has_its_labels_as_its_provider_spells_them(name, label, value):
+    assert inferred(name).labels()[label] == value
+
+
+def test_a_size_with_another_gpu_is_not_priced_by_the_row_of_its_series():
+    assert family_of_type("Standard_NV12ads_V710_v5") is None

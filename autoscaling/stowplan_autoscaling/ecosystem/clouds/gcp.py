@@ -11,6 +11,7 @@ from stowplan_autoscaling.kernel import MINUTE, SECOND
 from .records import Cloud, KarpenterProvider, NodeClassKind, Object, Service, Upgrades
 
 MACHINE_FAMILY: Final = "cloud.google.com/machine-family"
+ACCELERATOR: Final = "cloud.google.com/gke-accelerator"
 GCE_NODE_CLASS: Final = NodeClassKind(
     "GCENodeClass",
     "gcenodeclasses",
