@@ -74,10 +74,18 @@ class _ThrottledError(_TransientError):
     """The server limits the rate of queries, so only waiting helps."""
 
 
-class _Patience:
-    """The retry policy of one query. Throttling is waited out, and other failures count as attempts."""
+class _DownError(_TransientError):
+    """The server cannot be reached, or says that it is not ready, as during a restart."""
 
-    def __init__(self, backoff: float, throttled_backoffs: Iterable[int]) -> None:
+
+class _Patience:
+    """The retry policy of one query. Throttling is waited out, and other failures count as attempts.
+
+    A server that is down is waited for too if it `was_up`, since its address is then known to be right.
+    """
+
+    def __init__(self, backoff: float, throttled_backoffs: Iterable[int], *, was_up: bool) -> None:
+        self._waited_out = (_ThrottledError, _DownError) if was_up else (_ThrottledError,)
         self._backoff, self._failures = backoff, 0
         self._throttled_backoffs = list(throttled_backoffs)
         self.waited = 0.0
@@ -85,7 +93,7 @@ class _Patience:
     def wait(self, state: RetryCallState) -> float:
         """Return the seconds before the next attempt, or infinity if there is to be none."""
         error = state.outcome.exception() if state.outcome else None
-        if isinstance(error, _ThrottledError):
+        if isinstance(error, self._waited_out):
             if error.wait:
                 return error.wait
             return self._backoff * self._throttled_backoffs.pop(0) if self._throttled_backoffs else math.inf
@@ -194,6 +202,7 @@ class Client:
         """This holds the server's warnings, each once and in order."""
         self._discarded = _Discarded()
         self.queries = 0
+        self._was_up = False
         self._endpoint, self._timeout, self._backoff = endpoint, timeout, backoff
         session = self._session = Session(endpoint.url)
         session.verify, session.cert, session.auth = endpoint.ca or True, endpoint.certificate, endpoint.authenticate
@@ -309,10 +318,14 @@ class Client:
         unless: tuple[type[Exception], ...] = (),
         backoffs: Iterable[int] = _THROTTLED_BACKOFFS,
     ) -> Answer:
-        patience = _Patience(self._backoff, backoffs)
+        patience = _Patience(self._backoff, backoffs, was_up=self._was_up)
         retry = retry_if_exception_type(_TransientError) & retry_if_not_exception_type(unless)
         try:
             return Retrying(retry=retry, wait=patience.wait, stop=patience.is_over, reraise=True)(self._asked, ask)
+        except _DownError:
+            # Further queries do not wait for it again.
+            self._was_up = False
+            raise
         except _ThrottledError as error:
             message = f"still throttled after {patience.waited:.0f} s"
             if patience.waited + error.wait > _LONGEST_WAIT:
@@ -347,7 +360,7 @@ class Client:
                 ) from None
             reason = re.search(r"\[Errno -?\d+\] ([\w ]+)", str(error))
             cause = reason[1] if reason else type(error).__name__
-            raise _TransientError(
+            raise _DownError(
                 f"{self.name}: cannot be reached ({cause})",
                 advice=f"check that it is up{self._otherwise}",
                 chart_advice="check the chart's simulations.live.prometheusURLs and networkPolicy.extraEgress",
@@ -371,6 +384,7 @@ class Client:
                 raise _CutOffError from None
             body = _Envelope()
         if status == HTTPStatus.OK and body.status == "success":
+            self._was_up = True
             for warning in body.warnings or ():
                 self.warnings[self._quoted(warning, response)] = None
             if body.is_partial:
@@ -405,18 +419,23 @@ class Client:
             raise PrometheusError(f"{problem}: check the path; Mimir needs /prometheus, vmselect /select/0/prometheus")
         if status < HTTPStatus.BAD_REQUEST and not body.error:
             raise self._no_api()
-        raise self._refusal(response, problem, has_reason=bool(said))
+        raise self._refusal(response, problem, has_reason=bool(said), is_about_query=bool(body.error))
 
-    def _refusal(self, response: requests.Response, problem: str, *, has_reason: bool) -> PrometheusError:
+    def _refusal(
+        self, response: requests.Response, problem: str, *, has_reason: bool, is_about_query: bool
+    ) -> PrometheusError:
         """Return the error whose type says whether to wait or to ask for less. The server's words do not count."""
         status, wait = response.status_code, _retry_after(response)
         if_large = f"if it is too large, {self._less}, or raise the server's query limits"
         if_down = f"it is down or overloaded; try again{self._otherwise}"
+        is_slow = response.elapsed.total_seconds() > _SLOW_REFUSAL * self._timeout
         if status not in _TRANSIENT:
-            is_slow = response.elapsed.total_seconds() > _SLOW_REFUSAL * self._timeout
             return (_SlowError if is_slow else QueryError)(f"{problem}: the server refused a query", advice=if_large)
         if wait or status == HTTPStatus.TOO_MANY_REQUESTS:
             return _ThrottledError(problem, wait, advice=if_down)
+        is_unavailable = status in {HTTPStatus.BAD_GATEWAY, HTTPStatus.SERVICE_UNAVAILABLE}
+        if is_unavailable and not is_slow and not is_about_query:
+            return _DownError(problem, advice=if_down)
         if has_reason:
             return _SlowError(problem, advice=f"{if_down}. If a query is too large, {self._less}")
         return (_SlowError if status == HTTPStatus.GATEWAY_TIMEOUT else _TransientError)(problem, advice=if_down)

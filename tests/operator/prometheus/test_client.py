@@ -153,6 +153,22 @@ def test_it_waits_as_often_and_as_long_as_retry_after_asks(server, monkeypatch, 
     assert waits == [20] * 3
 
 
+@pytest.mark.parametrize("down", [(502, {}, ""), (503, {"Content-Type": "text/plain"}, "Service Unavailable"), []])
+def test_a_server_that_has_answered_gets_one_minute_to_restart(server, monkeypatch, down):
+    waits = []
+    monkeypatch.setattr(time, "sleep", waits.append)
+    with Client(direct_endpoint(server.url, Credentials())) as client:
+        server.reply = lambda _: answer() if len(server.seen) == 1 or sum(waits) > 10 else down
+        client.at("up", [1])
+        assert client.over("up", np.arange(4) * 30.0, 30)[0].values.tolist() == [1]
+        server.reply = lambda _: down
+        for seconds in (60, 1.5):
+            waits.clear()
+            with pytest.raises(PrometheusError):
+                client.at("up", [1])
+            assert sum(waits) == seconds
+
+
 @pytest.mark.parametrize("headers", [{}, {"Retry-After": "5"}])
 def test_throttling_is_waited_out_for_a_minute_in_all(server, monkeypatch, headers):
     waits = []
