@@ -68,6 +68,8 @@ _DEFAULTS: Final[Mapping[str, tuple[object, ...]]] = {
     "updateStrategy.rollingUpdate.maxUnavailable": (1,),
 }
 """The API server fills in these defaults, by path suffix. A manifest that leaves one out changes nothing."""
+_BUDGET_REASONS: Final = ("Drifted", "Empty", "Underutilized")
+"""Since version 1.16, Karpenter's CRD gives these to a disruption budget that names no reasons."""
 _EMPTY_SELECTS: Final = re.compile(r"(\.selector|labelSelector|namespaceSelector)$|\.nodeSelector\.")
 """In these fields, an empty value is not the same as an absent one."""
 
@@ -128,6 +130,8 @@ def _is_changed(path: str, old: Any, new: Any) -> bool:
 
 
 def _is_same(path: str, old: Any, new: Any) -> bool:
+    if path == "spec.disruption.budgets.reasons" and all(isinstance(side, list | None) for side in (old, new)):
+        return set(map(str, old or _BUDGET_REASONS)) == set(map(str, new or _BUDGET_REASONS))
     if old is None or new is None:
         given = new if old is None else old
         return any(path.endswith(f".{end}") and given in values for end, values in _DEFAULTS.items())

@@ -25,6 +25,7 @@ from stowplan_autoscaling.diff.loaded import records_between
 from stowplan_autoscaling.experiment.aggregation.settings import changes, settings_of_all
 from stowplan_autoscaling.inputs.errors import InputError
 from stowplan_autoscaling.kernel import MINUTE
+from stowplan_autoscaling.loading.changed_fields import changed_fields
 from stowplan_autoscaling.results import NodeRecord
 
 HOUR = 60 * MINUTE
@@ -336,3 +337,13 @@ def test_a_catalog_of_only_the_running_type_allows_a_bigger_one_at_the_same_rate
 def test_a_type_that_a_whole_catalog_lacks_is_named(tmp_path):
     with pytest.raises(InputError, match=r"instance type m5\.3xlarge is not known"):
         load(tmp_path, node_pool(needs(TYPE, "In", "m5.3xlarge")), web())
+
+
+@pytest.mark.parametrize(
+    ("written", "is_changed"),
+    [({}, False), ({"reasons": ["Underutilized", "Empty", "Drifted"]}, False), ({"reasons": ["Empty"]}, True)],
+)
+def test_the_default_reasons_of_a_budget_are_no_change(written, is_changed):
+    live = {"reasons": ["Empty", "Drifted", "Underutilized"]}
+    old, new = (node_pool(disruption={"budgets": [{"nodes": "10%", **reasons}]}) for reasons in (live, written))
+    assert bool(changed_fields(old, new)) == is_changed
