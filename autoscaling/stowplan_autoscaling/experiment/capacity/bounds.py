@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterable
+from collections.abc import Iterable, Mapping
 from math import inf, isfinite
 from typing import TYPE_CHECKING, Final, NamedTuple
 
@@ -13,7 +13,7 @@ from stowplan_autoscaling.cluster.objects.quota import NOT_TERMINATING, TERMINAT
 from stowplan_autoscaling.experiment.measures.footprints import amounts_of
 from stowplan_autoscaling.experiment.measures.pool_use import is_autoscaled, runs_on_every_node
 from stowplan_autoscaling.experiment.pricing.kept_nodes import cluster_bounds
-from stowplan_autoscaling.experiment.pricing.placement import CPU, MEMORY, Placement, size_of
+from stowplan_autoscaling.experiment.pricing.placement import CPU, MEMORY, PODS, Placement, size_of
 from stowplan_autoscaling.loading.owners import at, template_of
 from stowplan_autoscaling.loading.queries.limits import limits_of
 from stowplan_autoscaling.loading.typed import typed_object
@@ -23,7 +23,7 @@ if TYPE_CHECKING:
     from stowplan_autoscaling.demand.series import Floats
     from stowplan_autoscaling.loading.load import LoadedSimulation
     from stowplan_autoscaling.loading.manifests import Manifest
-    from stowplan_autoscaling.supply.pools import Pool
+    from stowplan_autoscaling.supply.pools import MachineType, Pool
 
 _NODES: Final = "nodes"
 
@@ -56,6 +56,20 @@ def pool_bounds(loaded: LoadedSimulation, pool: Pool) -> dict[str, float]:
     for resource, amount in pool.spec.limits.items():
         bounds[resource] = min(bounds.get(resource, inf), parse_quantity(amount) / NANOS)
     return {resource: bound for resource, bound in bounds.items() if isfinite(bound)}
+
+
+def most_capacity(loaded: LoadedSimulation, pool: Pool, machines: Iterable[MachineType]) -> Floats:
+    """Return the most cores, bytes and GPUs that a pool has at its maximum, each with the best of some types."""
+    bounds, most = pool_bounds(loaded, pool), np.zeros(PODS)
+    for machine in machines:
+        size = amounts_of(machine.capacity)[:PODS]
+        most = np.maximum(most, size * np.where(size > 0, _most_nodes(machine, bounds), 0))
+    return most
+
+
+def _most_nodes(machine: MachineType, bounds: Mapping[str, float]) -> float:
+    sizes = {name: parse_quantity(machine.capacity.get(name, 0)) / NANOS for name in bounds} | {_NODES: 1}
+    return min((bound // sizes[name] for name, bound in bounds.items() if sizes[name]), default=inf)
 
 
 def parallel_pods(workload: Manifest) -> int:
@@ -121,13 +135,16 @@ class Room:
     def _table(self, place: str) -> tuple[Floats, Floats]:
         """Return the allocatable amounts of each instance type of a place, and how many such nodes it may have."""
         if place not in self._pools:
+            group = self._placement.pool_of.get(place)
+            if group and group.spec.max and len(group.types) == 1 and group.drifted == group.given.keys():
+                # A group of a fixed size replaces all its nodes, so each stands for its share of the new ones.
+                machine = group.types[0]
+                return amounts_of(machine.allocatable)[np.newaxis], np.array([group.spec.max / len(group.given)])
             return self._placement.allocatable[place][np.newaxis], np.ones(1)
         if place not in self._tables:
             pool = self._pools[place]
-            bounds, counts = pool_bounds(self._placement.loaded, pool), []
-            for machine in pool.types:
-                sizes = {name: parse_quantity(machine.capacity.get(name, 0)) / NANOS for name in bounds} | {_NODES: 1}
-                counts.append(min((bound // sizes[name] for name, bound in bounds.items() if sizes[name]), default=inf))
+            bounds = pool_bounds(self._placement.loaded, pool)
+            counts = [_most_nodes(machine, bounds) for machine in pool.types]
             allocatable = np.array([amounts_of(machine.allocatable) for machine in pool.types]).reshape(-1, 4)
             self._tables[place] = allocatable, np.array(counts)
         return self._tables[place]

@@ -8,18 +8,21 @@ from typing import TYPE_CHECKING, Final
 
 import numpy as np
 
+from stowplan_autoscaling.experiment.measures.footprints import amounts_of
 from stowplan_autoscaling.experiment.measures.pool_use import runs_on_every_node
+from stowplan_autoscaling.experiment.pricing.placement import PODS
 from stowplan_autoscaling.inputs.keys import BATCH, REPLICATED, Key
 from stowplan_autoscaling.loading.changed_fields import is_lower
 from stowplan_autoscaling.loading.dumps.rebuilding import replicas_of
 
-from .bounds import Quota, Room, parallel_pods, pool_bounds, quota_bounds
+from .bounds import Quota, Room, most_capacity, parallel_pods, pool_bounds, quota_bounds
 from .scaling import Scaling
 
 if TYPE_CHECKING:
     from stowplan_autoscaling.diff.effects import Changes
     from stowplan_autoscaling.diff.records import ChangeRecord
     from stowplan_autoscaling.loading.load import LoadedSimulation
+    from stowplan_autoscaling.supply.pools import Pool
 
 _TARGETS: Final = (
     "spec.metrics",
@@ -28,6 +31,8 @@ _TARGETS: Final = (
     "spec.advanced.scalingModifiers",
 )
 _COUNTS: Final = (".desiredReplicas", ".parallelism", ".minReplicaCount", ".maxReplicaCount")
+_SAME_CAPACITY: Final = 0.9
+"""Other machines are no cut if they leave a pool this share of its cores, memory and GPUs."""
 
 
 def cuts_of(before: LoadedSimulation, after: LoadedSimulation, changes: Changes) -> Cuts:
@@ -69,7 +74,7 @@ class Cuts:
 
     @cached_property
     def pools(self) -> set[str]:
-        """The pools that are removed, or get a lower or first bound."""
+        """The pools that are removed, get a lower or first bound, or get machines that hold less at that bound."""
         after, found = {pool.name: pool for pool in self.after.loaded.pools}, set()
         for old in self.today.loaded.pools:
             new, bounds = after.get(old.name), pool_bounds(self.today.loaded, old)
@@ -77,7 +82,23 @@ class Cuts:
                 found.add(old.name)
             elif any(bound < bounds.get(name, inf) for name, bound in pool_bounds(self.after.loaded, new).items()):
                 found.add(old.name)
-        return found
+        return found | {name for name, pool in after.items() if self._has_smaller_machines(pool)}
+
+    def _has_smaller_machines(self, pool: Pool) -> bool:
+        old = next((known for known in self.today.loaded.pools if known.name == pool.name), None)
+        running = [machine for machine, _ in pool.given.values()]
+        if old is None:
+            # Without an autoscaler, a group is a pool only on the side that edits it.
+            replaced = running if pool.drifted else []
+            had = sum((amounts_of(machine.capacity)[:PODS] for machine in replaced), np.zeros(PODS))
+        elif {machine.name for machine in old.types} <= {machine.name for machine in pool.types}:
+            return False
+        else:
+            # An open pool loses nothing with the types that it never bought, such as those with GPUs.
+            names = {machine.name for machine in running}
+            used = [machine for machine in old.types if machine.name in names]
+            had = most_capacity(self.today.loaded, old, used or old.preferred_types)
+        return bool((most_capacity(self.after.loaded, pool, pool.types) < _SAME_CAPACITY * had).any())
 
     @cached_property
     def crowding(self) -> set[str]:
@@ -113,6 +134,8 @@ class Cuts:
         placement, namespaces = self.today.placement, {quota.namespace for quota in self.quotas}
         found = self.workloads | self.crowding
         found.update(name for name in placement.workloads if Key.parse(name).namespace in namespaces)
+        fixed = self.pools - {pool.name for pool in self.today.loaded.pools}
+        found.update(name for pool in fixed for name in self.after.workloads_in(pool) if name in placement.workloads)
         return found.union(*map(self.today.workloads_in, self.pools))
 
     def _vary(self, workloads: list[str]) -> bool:

@@ -53,10 +53,12 @@ def shared_bound_gaps(levels: Levels, cuts: Cuts) -> Iterator[Gap]:
         ]
         yield from _gaps(levels, charges, bound, f"the new {resource} quota of {namespace} allows")
     for pool in sorted(cuts.pools):
+        # The nodes of a group of a fixed size are places of their own.
+        own = {pool} | {node for node, group in cuts.after.placement.pool_of.items() if group.name == pool}
         sharers = [
             pods
             for pods in groups
-            if pool in _places(old_room, cuts, pods) and not runs_on_every_node(pods.workload or "")
+            if own & _places(old_room, cuts, pods) and not runs_on_every_node(pods.workload or "")
         ]
         old, new = (
             [(pods, side.share(pods.size, _places(side, cuts, pods))) for pods in sharers] for side in (old_room, room)
