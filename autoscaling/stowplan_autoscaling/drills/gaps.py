@@ -50,7 +50,7 @@ def guessed_workloads(kind: str, loaded: LoadedSimulation, recovery: Recovery) -
 def without_unknown_nodes(kind: str, loaded: LoadedSimulation, recovery: Recovery) -> tuple[Recovery, list[Gap]]:
     """Return the recovery with a gap in place of the harm to pods that lack a node which the provider may create."""
     gaps = []
-    for provider in (gap for gap in loaded.gaps if gap.code == "nodes-on-demand"):
+    for provider in (gap for gap in loaded.gaps if gap.code in {"nodes-on-demand", "type-not-known"}):
         stranded = [
             harm
             for harm in recovery.harms

@@ -37,5 +37,5 @@ class CostChoice(ReportPart, frozen=True, kw_only=True):
     gated_rise: float | None = None
     """The monthly rise that a cost gate reads in place of the difference, even if that is noise."""
     reason: str = ""
-    """The clause that says why the rule "price-unknown" or "unsure-saving" states no amount."""
+    """The clause that says why the prices give no amount, as under the rules "price-unknown" and "unsure-saving"."""
     remedy: str = ""

@@ -317,6 +317,12 @@ GAP_CODES: Final[Mapping[str, GapCode]] = {
         "auto-provisioning and Fargate do",
         bears_on="Nothing",
     ),
+    "type-not-known": GapCode(
+        "There is no catalog, and the [built-in types](providers.md#without-a-catalog) lack a family or label that a "
+        "NodePool or pod asks for. A change that needs such a node is not evaluated",
+        remedy="name a catalog with {CATALOG}",
+        bears_on="Nothing",
+    ),
     "node-missing": GapCode(
         "The snapshot has pods on a node that it lacks. They keep running, and that node takes no new pod",
         remedy="take a snapshot that has all nodes",

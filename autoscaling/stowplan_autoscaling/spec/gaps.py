@@ -84,7 +84,7 @@ class Notices:
 
 def unplaced_gap(workloads: Sequence[str], provider: Gap) -> Gap:
     """Return the gap for workloads that lack a node. `provider` is the gap that says who may create one."""
-    if isinstance(provider, SupplyGap):
+    if isinstance(provider, SupplyGap) or provider.code == "type-not-known":
         reason = f"{some_of(workloads, 2)} would need new nodes, and {provider.reason}"
         return missing_node_gap(reason, workloads, provider)
     reason = f"no simulated node or pool takes all pods of {some_of(workloads, 2)}, and {provider.reason}"

@@ -84,6 +84,10 @@ class Pool:
     """How many reserved instances there are, by type and zone. Without an entry there is no limit."""
     assumed_prices: Mapping[tuple[str, Offer], float] = field(default_factory=dict)
     """The prices that Karpenter decides by, where they are not the billed ones; by instance type and offer."""
+    last_resort: Mapping[str, float] = field(default_factory=dict)
+    """The types that a pool without a catalog has passed over. Karpenter chooses as if they cost so many times more."""
+    unchecked_labels: Mapping[str, str] = field(default_factory=dict)
+    """By built-in type that no node runs: a label that the pool requires, and whose value is not known."""
     assumed_amounts: Mapping[str, Mapping[str, str]] = field(default_factory=dict)
     """The extended resources that Karpenter expects of a new node, where it gets others; by instance type."""
     static_pods: tuple[Pod, ...] = ()
@@ -147,9 +151,22 @@ class Pool:
             found[machine.name] = machine if known is None else replace(machine, offers=(*offers, *more))
         return tuple(found[name] for name in sorted(found))
 
+    @property
+    def preferred_types(self) -> tuple[MachineType, ...]:
+        """The types that compete at their price."""
+        return tuple(machine for machine in self.types if machine.name not in self.last_resort)
+
+    def weighted(self, machine: MachineType, price: float) -> float:
+        """Return the price by which a type is ranked among the pool's. It is never billed or shown."""
+        return price * self.last_resort.get(machine.name, 1)
+
     def cheapest(self) -> tuple[MachineType, Offer]:
         """Where the initial nodes of a pool with a choice come from; the first by name at equal prices."""
-        choices = [(offer.price, machine.name, offer, machine) for machine in self.types for offer in machine.offers]
+        choices = [
+            (self.weighted(machine, offer.price), machine.name, offer, machine)
+            for machine in self.types
+            for offer in machine.offers
+        ]
         _, _, offer, machine = min(choices, key=lambda each: (each[0], each[1], each[2].capacity_type, each[2].zone))
         return machine, offer
 

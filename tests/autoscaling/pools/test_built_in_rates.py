@@ -26,7 +26,7 @@ ARCH = "kubernetes.io/arch"
 
 
 def families(loaded):
-    return {family_name(machine.name) for machine in loaded.pools[0].types}
+    return {family_name(machine.name) for machine in loaded.pools[0].preferred_types}
 
 
 @pytest.mark.parametrize(
@@ -73,7 +73,7 @@ def test_an_estimate_names_what_it_rests_on(tmp_path, kind, zone, price, words):
     assert words in said(loaded)
 
 
-def test_an_open_pool_gets_the_siblings_of_its_own_families_alone(tmp_path):
+def test_an_open_pool_prefers_the_siblings_of_its_own_families_alone(tmp_path):
     nodes = dumped_node(kind="m7i.large"), dumped_node("system", kind="t3a.large", pool="")
     assert families(load(tmp_path, node_pool(), *nodes, deployment(), catalog="")) == {"c7i", "m7i", "r7i"}
 
@@ -96,9 +96,9 @@ def test_a_pool_without_nodes_gets_the_families_that_it_names_or_widely_sold_one
     ("selector", "requests", "wanted"),
     [
         ({}, {"cpu": "3", "memory": "12Gi"}, "m7i.xlarge"),
-        ({ARCH: "arm64"}, {"cpu": "1"}, "c6g.large"),
+        ({ARCH: "arm64"}, {"cpu": "3"}, "t4g.xlarge"),
         ({ARCH: "arm64", AWS + "family": "c7g"}, {"cpu": "1"}, "c7g.large"),
-        ({}, {"nvidia.com/gpu": "1"}, "g4dn.xlarge"),
+        ({ARCH: "amd64"}, {"nvidia.com/gpu": "1"}, "g4dn.xlarge"),
         ({AWS + "gpu-name": "a10g"}, {"nvidia.com/gpu": "1"}, "g5.xlarge"),
     ],
 )
@@ -141,10 +141,45 @@ def test_a_pool_of_the_simulation_may_name_a_type_of_the_table(tmp_path):
     assert families(load(tmp_path, deployment(), catalog="", nodePools=pools)) == {"n4"}
 
 
-def test_a_pod_of_another_pool_adds_no_family(tmp_path):
+def test_no_pod_changes_what_a_pool_offers(tmp_path):
     web = deployment()
-    web["spec"]["template"]["spec"]["nodeSelector"] = {ARCH: "arm64", "karpenter.sh/nodepool": "other"}
-    assert families(load(tmp_path, node_pool(), dumped_node(), web, catalog="")) == {"c5", "m5", "r5"}
+    web["spec"]["template"]["spec"]["nodeSelector"] = {ARCH: "arm64"}
+    with_pod, without = (load(tmp_path, node_pool(), dumped_node(), *more, catalog="") for more in ([web], []))
+    assert with_pod.pools == without.pools
+
+
+@pytest.mark.parametrize("kind", ["c6i.large", "i4i.large", "g5.xlarge"])
+def test_no_last_resort_undercuts_the_smallest_type_of_a_pool(tmp_path, kind):
+    (pool,) = load(tmp_path, node_pool(ON_DEMAND), dumped_node(kind=kind), catalog="").pools
+    assert "t4g.nano" in pool.last_resort
+    assert pool.cheapest()[0].name not in pool.last_resort
+
+
+@pytest.mark.parametrize("kinds", [["c6a.large"], ["c6a.large", "g5.xlarge"]])
+def test_a_gpu_type_is_no_cheaper_last_resort_than_one_without_gpus(tmp_path, kinds):
+    (pool,) = load(tmp_path, node_pool(ON_DEMAND), *(dumped_node(kind, kind) for kind in kinds), catalog="").pools
+    ranks = {machine.name: pool.weighted(machine, machine.offers[0].price) for machine in pool.types}
+    assert ranks["m6g.xlarge"] < ranks["g5g.xlarge"]
+
+
+@pytest.mark.parametrize(("architectures", "more"), [(["amd64"], set()), (["amd64", "arm64"], {"c6g", "m6g", "r6g"})])
+def test_a_new_pool_prefers_the_families_of_the_others_and_what_it_newly_allows(tmp_path, architectures, more):
+    new = node_pool(needs(ARCH, "In", *architectures), name="added")
+    objects = new, dumped(node_pool(needs(ARCH, "In", "amd64"))), dumped_node(kind="m7i.large")
+    assert families(load(tmp_path, *objects, catalog="")) == {"c7i", "m7i", "r7i"} | more
+
+
+@pytest.mark.parametrize(("shown", "limit"), [("29", "17"), ("110", "110")])
+def test_prefix_delegation_raises_the_pod_limit_of_a_new_type(tmp_path, shown, limit):
+    loaded = load(tmp_path, node_pool(needs(TYPE, "In", "t3.medium")), dumped_node(pods=shown), catalog="")
+    assert loaded.pools[0].types[0].allocatable["pods"] == limit
+
+
+@pytest.mark.shared
+def test_the_aws_types_have_the_facts_of_the_ec2_catalog(shared_data):
+    _, shapes = check_rates.read_catalog(str(shared_data("prices/aws_us_east_1.csv.gz")), "")
+    assert {shape.name for shape in shapes} >= {name for row in cloud_rates()["aws"].families for name in row.shapes}
+    assert not list(check_rates.wrong_facts(shapes))
 
 
 @pytest.mark.parametrize("currency", ["USD", "EUR"])

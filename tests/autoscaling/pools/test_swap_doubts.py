@@ -5,23 +5,44 @@ from types import SimpleNamespace
 import pytest
 
 from autoscaling.cosim.scenes import deployment
-from autoscaling.pools.objects import TYPE, dumped_node, load, needs, node_pool
+from autoscaling.pools.objects import TERMS, TYPE, dumped_node, load, needs, node_pool
+from stowplan_autoscaling.experiment.pricing.architectures import freed_architecture
 from stowplan_autoscaling.experiment.pricing.swaps import doubt_about_swaps
 from stowplan_autoscaling.inputs.formats.amounts import HOURS_PER_MONTH
 
 
-def doubt(loaded, old, new, spot=0.0):
-    before, after = (SimpleNamespace(cost_by_instance_type=costs, values={"spotShare": spot}) for costs in (old, new))
+def doubt(loaded, old, new, changed=None):
+    before, after = (SimpleNamespace(cost_by_instance_type=costs) for costs in (old, new))
     evidence = SimpleNamespace(untouched=[before], changed=[after], hours=HOURS_PER_MONTH)
-    return doubt_about_swaps(loaded, loaded, evidence)
+    return doubt_about_swaps(loaded, changed or loaded, evidence)
 
 
-def test_a_move_to_a_family_that_was_added_for_other_pods_is_doubted(tmp_path):
-    arm = deployment()
-    arm["metadata"]["name"] = "arm"
-    arm["spec"]["template"]["spec"]["nodeSelector"] = {"kubernetes.io/arch": "arm64"}
-    loaded = load(tmp_path, node_pool(), dumped_node(), deployment(), arm, catalog="")
-    assert "other pods may not move to m6g" in repr(doubt(loaded, {"m5.large": 100}, {"m6g.large": 80}))
+@pytest.mark.parametrize(
+    ("allowed", "spot_pool", "unsure"),
+    [
+        (["e2-standard-2"], "apps", 30 + 40),
+        (["e2-standard-2"], "", 30),
+        (["e2-standard-2", "n1-standard-4"], "apps", 30 + 0.35 * 70 * 40 / 140),
+    ],
+)
+def test_one_sum_counts_the_discounts_and_spot_prices_of_the_nodes_that_move(tmp_path, allowed, spot_pool, unsure):
+    old = "n1-standard-2"
+    nodes = dumped_node(kind=old), dumped_node("n2", old, spot_pool, **{TERMS: "spot"})
+    before, after = (
+        load(tmp_path, node_pool(needs(TYPE, "In", *names)), *nodes, catalog="") for names in ([old], allowed)
+    )
+    found = doubt(before, {old: 140}, {old: 60, "e2-standard-2": 70}, after)
+    assert found.unsure_saving == pytest.approx(unsure)
+
+
+@pytest.mark.parametrize(("allowed", "is_doubted"), [(["amd64", "arm64"], True), (["amd64"], False)])
+def test_pods_that_may_newly_use_another_architecture_may_save(tmp_path, allowed, is_doubted):
+    pinned, pool = deployment(), node_pool(needs("kubernetes.io/arch", "In", *allowed))
+    pinned["spec"]["template"]["spec"]["nodeSelector"] = {"kubernetes.io/arch": "amd64"}
+    before, after = (load(tmp_path, pool, dumped_node(), web, catalog="") for web in (pinned, deployment()))
+    names = [web.described for web in before.of("Deployment")]
+    assert (freed_architecture(before, after, names) is not None) == is_doubted
+    assert freed_architecture(after, before, names) is None
 
 
 @pytest.mark.parametrize(("terms", "is_doubted"), [("spot", True), ("on-demand", False)])
@@ -29,7 +50,7 @@ def test_another_size_is_doubted_if_only_one_spot_price_is_stated(tmp_path, term
     (tmp_path / "prices.csv").write_text(f"type,capacity_type,price\nm5.large,{terms},0.06\n")
     pool = node_pool(needs("karpenter.sh/capacity-type", "In", "spot"), needs(TYPE, "In", "m5.large", "m5.xlarge"))
     loaded = load(tmp_path, pool, catalog="", prices={"file": "prices.csv"})
-    assert (doubt(loaded, {"m5.large": 100}, {"m5.xlarge": 64}, spot=1.0) is not None) == is_doubted
+    assert (doubt(loaded, {"m5.large": 100}, {"m5.xlarge": 64}) is not None) == is_doubted
 
 
 def test_a_family_that_keeps_the_sustained_use_discount_hides_no_other(tmp_path):

@@ -42,6 +42,8 @@ if TYPE_CHECKING:
     from stowplan_autoscaling.cluster.objects.policy import PodDisruptionBudget
     from stowplan_autoscaling.cosim.assembly import Assembly
     from stowplan_autoscaling.cosim.world import World
+    from stowplan_autoscaling.supply.karpenter.claims import Claim
+    from stowplan_autoscaling.supply.karpenter.instance_types import Mask
     from stowplan_autoscaling.supply.machines import Machine
     from stowplan_autoscaling.supply.pools import Pool
     from stowplan_scheduler.framework.pod_info import PodInfo, PodShape
@@ -224,6 +226,8 @@ class KarpenterRules:
 
     def refused_replacement(self, machine: Machine) -> tuple[float, list[Blocker]]:
         """See Rules. Karpenter's own scheduler finds the replacement."""
+        if machine.type.name in machine.pool.last_resort:
+            return 0.0, []
         is_spot = machine.offer.capacity_type == SPOT
         if (apart := self._kept_apart(machine.node)) and (saving := self._saving_by_several(machine.node)) > 0:
             return saving, apart
@@ -247,7 +251,14 @@ class KarpenterRules:
             found.append(Blocker("spot-too-few-types", pool, str(cheaper.sum())))
         if not claim.narrow(cheaper):
             found.append(Blocker("min-values", pool))
-        return candidate.price - float(table.cheapest(claim.requirements)[cheaper].min()), found
+        return candidate.price - self._launch_price(claim, cheaper), found
+
+    def _launch_price(self, claim: Claim, allowed: Mask) -> float:
+        """Return the hourly price of the type that a claim would get, without the factor of a last resort."""
+        table = claim.template.table
+        name = table.in_order(allowed, claim.requirements)[0].name
+        pool = next(pool for pool in self._pools if pool.name == claim.pool)
+        return float(table.cheapest(claim.requirements)[table.rows[name]]) / pool.last_resort.get(name, 1)
 
     def _saving_by_several(self, node: str) -> float:
         """Return the hourly saving if the node's pods need several new nodes, which consolidation never launches."""
@@ -255,8 +266,8 @@ class KarpenterRules:
         results = scene.without([candidates[node]], self._now, consolidating=False) if node in candidates else None
         if results is None or not results.all_bound_pods_placed or len(results.claims) < 2:
             return 0.0
-        prices = (claim.template.table.cheapest(claim.requirements)[claim.mask].min() for claim in results.claims)
-        return candidates[node].price - float(sum(prices))
+        prices = (self._launch_price(claim, claim.mask) for claim in results.claims)
+        return candidates[node].price - sum(prices)
 
     def _kept_apart(self, node: str) -> list[Blocker]:
         """Return the preferences for which Karpenter may put the replicas that share a node on several new ones."""

@@ -28,10 +28,13 @@ class Sizes:
         self._known: dict[str, tuple[Pool, list[Size]]] = {}
 
     def of(self, pool: Pool) -> list[Size]:
-        """Return the sizes of a pool's instance types."""
+        """Return the sizes of a pool's instance types, without those of last resort."""
         known = self._known.get(pool.name)
         if known is None or known[0] is not pool:
-            known = self._known[pool.name] = pool, [Size(*amounts(each.allocatable), each) for each in pool.types]
+            known = self._known[pool.name] = (
+                pool,
+                [Size(*amounts(each.allocatable), each) for each in pool.preferred_types],
+            )
         return known[1]
 
     def cheaper(self, machine: Machine, requested: Resource, pool: Pool) -> list[tuple[MachineType, Offer]]:

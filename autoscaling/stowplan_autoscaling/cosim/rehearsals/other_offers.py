@@ -47,7 +47,8 @@ class OtherOffers:
             if offer.zone == place.zone and offer.capacity_type != RESERVED
         ]
         kept = open_labels_of(node, pool)
-        for machine, offer in sorted(offers, key=lambda pair: (pair[1].price, pair[0].name, pair[1].capacity_type)):
+        offers.sort(key=lambda pair: (pool.weighted(pair[0], pair[1].price), pair[0].name, pair[1].capacity_type))
+        for machine, offer in offers:
             labels = pool.labels(machine, offer) | kept
             if all(selects(pod, labels, node.name) for pod in next_pods):
                 return machine, offer

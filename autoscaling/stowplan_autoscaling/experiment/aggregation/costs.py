@@ -13,6 +13,7 @@ from stowplan_autoscaling.experiment.comparison import CandidateReport, Comparis
 from stowplan_autoscaling.experiment.edit_effect import RunState, is_in
 from stowplan_autoscaling.experiment.judging.outcomes import BILLS, COSTS
 from stowplan_autoscaling.experiment.judging.statistics import band, quantile
+from stowplan_autoscaling.experiment.pricing.architectures import freed_architecture
 from stowplan_autoscaling.experiment.pricing.choice import Prices
 from stowplan_autoscaling.experiment.pricing.costing import OF_NODES, Costing, Evidence, choose_cost
 from stowplan_autoscaling.experiment.pricing.swaps import doubt_about_swaps
@@ -53,8 +54,10 @@ def costings_of(
             rehearsal=rehearsals.get(name),
         )
         before, after = plan.first, plan.loaded[name]
-        if plan.small_run is None:
-            with terms_of(before.simulation):
+        with terms_of(before.simulation):
+            hidden = freed_architecture(plan.whole.first, plan.whole.loaded[name], changes.workloads)
+            evidence = dataclasses.replace(evidence, hidden_saving=hidden)
+            if plan.small_run is None:
                 evidence = dataclasses.replace(evidence, price_doubt=doubt_about_swaps(before, after, evidence))
         if (controls := control_runs.get(name)) and (restarts := restarts_between(before, after)):
             paired = (controls[run.seed] for run in runs)

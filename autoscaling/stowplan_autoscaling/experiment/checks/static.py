@@ -77,6 +77,7 @@ _UNKNOWN_POOLS: Final = (
     "nodes-on-demand",
     "node-missing",
     "scale-up-fails",
+    "type-not-known",
 )
 """With these gaps, the cluster may launch nodes that no simulated pool has."""
 _PASSING_TAINTS: Final = ("node.kubernetes.io/", "karpenter.sh/disrupted", "ToBeDeletedByClusterAutoscaler")

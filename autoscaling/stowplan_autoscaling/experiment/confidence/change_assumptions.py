@@ -235,7 +235,7 @@ def _addresses(before: LoadedSimulation, after: LoadedSimulation) -> Iterator[No
 
 def _pod_limits(loaded: LoadedSimulation) -> dict[str, int]:
     limits: dict[str, int] = {}
-    for machine in (machine for pool in loaded.pools for machine in pool.types):
+    for machine in (machine for pool in loaded.pools for machine in pool.preferred_types):
         pods = parse_quantity(machine.allocatable.get("pods", "0")) // NANOS
         limits[machine.name] = max(pods, limits.get(machine.name, 0))
     return limits

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Iterable, Iterator, Mapping
 from dataclasses import replace
+from statistics import fmean
 from typing import TYPE_CHECKING, Final
 
 from msgspec.structs import asdict
@@ -25,16 +26,26 @@ if TYPE_CHECKING:
     from stowplan_autoscaling.experiment.plan import Plan
     from stowplan_autoscaling.supply.pools import Pool
 
-_PROVIDERS: Final = ("nodes-on-demand", "autopilot", "compute-class", "node-missing", "scale-up-fails")
+_PROVIDERS: Final = (
+    "nodes-on-demand",
+    "autopilot",
+    "compute-class",
+    "node-missing",
+    "scale-up-fails",
+    "type-not-known",
+)
 _OF_SUPPLY: Final = ("NodePool", "NodeOverlay", "CapacityBuffer", "Autoscaler")
 """Only a node autoscaler acts on a change of these kinds."""
 _NOTABLE_HOURS: Final = 0.1
 """A pool has grown if it has this many more node-hours."""
+_BY_CHANCE: Final = 0.2
+"""This share of the cost of some instance types may move to others by chance."""
 
 
 def unplaced_gaps(plan: Plan, candidate: str, change: Changes, runs: Mapping[Cell, Measures]) -> Iterator[Gap]:
     """Yield a gap that names these workloads. What their Pending pods cause in a run is no harm."""
     yield from _growth_gaps(plan, candidate, change, runs)
+    yield from _unchecked_type_gaps(plan, candidate, runs)
     providers = [gap for gap in plan.loaded[candidate].gaps if gap.code in _PROVIDERS]
     if not providers:
         return
@@ -75,6 +86,27 @@ def _growth_gaps(plan: Plan, candidate: str, change: Changes, runs: Mapping[Cell
         else:
             continue
         yield caused_by(fault.subject, new_gap("scale-up-fails", reason, remedy=fault.remedy, bears_on="Always"))
+
+
+def _unchecked_type_gaps(plan: Plan, candidate: str, runs: Mapping[Cell, Measures]) -> Iterator[Gap]:
+    """Yield a gap for each pool in which the change needs a type that is only assumed to meet its requirements."""
+    hours = plan.first.spec.duration / 3600e9
+
+    def hourly(side: str, name: str) -> float:
+        costs = [run.cost_by_instance_type.get(name, 0.0) for cell, run in runs.items() if cell.candidate == side]
+        return fmean(costs or [0.0]) / hours
+
+    for pool in plan.loaded[candidate].pools:
+        old, new = ({name: hourly(side, name) for name in pool.unchecked_labels} for side in (plan.baseline, candidate))
+        rise = sum(new.values()) - sum(old.values())
+        if rise <= _BY_CHANCE * sum(old.values()):
+            continue
+        machine = max(pool.types, key=lambda machine: new.get(machine.name, 0.0) - old.get(machine.name, 0.0))
+        # The surge of a rollout may have a node for some minutes, for which a known type would do too.
+        if rise >= min(offer.price for offer in machine.offers) / 2:
+            label = pool.unchecked_labels[machine.name]
+            reason = f"NodePool {pool.name} requires {label}, which is not known for {machine.name}"
+            yield new_gap("type-not-known", reason, bears_on="Always")
 
 
 def _least_nodes(pool: Pool) -> int:

@@ -278,7 +278,7 @@ class RequestPrice:
     def _can_choose_ratio(self, hold: PoolHold, is_holding: NDArray[np.bool_]) -> bool:
         """Return whether the autoscaler has a type with more of what holds the pool, for as much of the other."""
         placement = self._before.placement
-        sizes = [amounts_of(machine.allocatable) for pool in self._autoscaled(hold) for machine in pool.types]
+        sizes = [amounts_of(machine.allocatable) for pool in self._autoscaled(hold) for machine in pool.preferred_types]
         today = np.sum([placement.allocatable[node] for node in hold.nodes], axis=0)
         for size in sizes:
             memory, cpu = size[MEMORY] * today[CPU], size[CPU] * today[MEMORY]

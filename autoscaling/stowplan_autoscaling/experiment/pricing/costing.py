@@ -49,6 +49,8 @@ class Evidence:
     metric: str = _MONTHLY
     has_unknown_effect: bool = False
     price_doubt: PriceDoubt | None = None
+    hidden_saving: PriceDoubt | None = None
+    """Why the change may save money even if the runs show no difference."""
     adds_jobs: bool = False
     added_requests: float = 0.0
     """A share of the cluster's requests. It is worked out only if there is a control."""
@@ -101,6 +103,14 @@ class Costing:
 
     def record(self, cost: Difference | None) -> CostChoice:
         """Return the record to store. `cost` is the monthly difference, once it is known whether that is noise."""
+        choice, hidden = self._choice(cost), self.evidence.hidden_saving
+        if hidden is None or cost is None or choice.basis == "unknown" or choice.reason:
+            return choice
+        if cost.is_noise or cost.outcome == "no difference":
+            return replace(choice, reason=hidden.reason, remedy=hidden.remedy)
+        return choice
+
+    def _choice(self, cost: Difference | None) -> CostChoice:
         if self.rule in {"price-unknown", "unsure-saving"} and (doubt := self.evidence.price_doubt):
             return CostChoice(basis=self.basis, rule=self.rule, reason=doubt.reason, remedy=doubt.remedy)
         if cost is None or self.basis == "unknown":

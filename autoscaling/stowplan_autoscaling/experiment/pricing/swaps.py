@@ -6,14 +6,14 @@ from collections import defaultdict
 from collections.abc import Iterator, Sequence
 from dataclasses import dataclass
 from itertools import product
-from math import inf
 from statistics import fmean
 from typing import TYPE_CHECKING, Final
 
+from stowplan_autoscaling.diff.restarts import outdated_nodes
 from stowplan_autoscaling.inputs.formats.amounts import HOURS_PER_MONTH
 from stowplan_autoscaling.loading.queries.node_prices import priced_nodes
 from stowplan_autoscaling.prices.hardware import cloud_of
-from stowplan_autoscaling.prices.rates import family_name
+from stowplan_autoscaling.prices.rates import family_name, family_of_type
 from stowplan_autoscaling.supply.pools import SPOT
 from stowplan_autoscaling.text.terms import Term
 
@@ -29,7 +29,6 @@ _NOTABLE: Final = 0.2
 """A smaller share of a type's cost may move by chance."""
 _SPOT_SPREAD: Final = 0.35
 """The spot prices of like families are assumed to differ by up to this share."""
-_MORE_SPOT: Final = 0.05
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -42,6 +41,10 @@ class _Move:
     is_edited: bool
     """Whether the change adds the type to a pool, or takes it from one."""
     is_notable: bool
+    spot_share: float
+    """The share of spot nodes in the cost of those that move."""
+    is_disallowed: bool
+    """Whether the change takes the family from the pool of some of its nodes."""
 
 
 def doubt_about_swaps(before: LoadedSimulation, after: LoadedSimulation, evidence: Evidence) -> PriceDoubt | None:
@@ -51,7 +54,6 @@ def doubt_about_swaps(before: LoadedSimulation, after: LoadedSimulation, evidenc
     moves = list(_moves(before, after, evidence))
     lost, gained = [move for move in moves if move.rise < 0], [move for move in moves if move.rise > 0]
     swaps = [(old, new) for old, new in product(lost, gained) if _is_swap(old, new)]
-    of_families = [(old, new) for old, new in swaps if old.family != new.family]
     flat = before.estimation.flat | after.estimation.flat
     estimated = {*before.estimation.places, *after.estimation.places}
     remedy = f"give your prices with {Term.PRICES}"
@@ -60,44 +62,72 @@ def doubt_about_swaps(before: LoadedSimulation, after: LoadedSimulation, evidenc
     for move in (*lost, *gained):
         if move.name in on_both_sides & (before.estimation.places.keys() ^ after.estimation.places.keys()):
             return PriceDoubt(f"only one side states a price for {move.name}", remedy)
-    for move in (move for swap in of_families for move in swap):
-        if move.name in flat:
-            return PriceDoubt(f"there is no price for {move.name or 'nodes without a type'}", remedy)
-    for _, new in of_families:
-        if new.name in after.estimation.for_pods:
-            reason = f"other pods may not move to {new.family}, which the pool has not bought so far"
-            return PriceDoubt(reason, f"select their architecture, or name a catalog with {Term.CATALOG}", inf)
-    if of_spot := _of_spot(swaps, before, after, evidence):
-        amount = _SPOT_SPREAD * sum(new.rise for new in dict.fromkeys(new for _, new in of_spot))
-        if any(old.is_edited or new.is_edited for old, new in of_spot):
-            # A saving stands only if all of today's spot nodes cost a small part of it.
-            spot_share = fmean(run.values.get("spotShare", 0.0) for run in evidence.untouched)
-            amount = spot_share * sum(_monthly(evidence.untouched, evidence.hours).values()) / _NOTABLE
-        return PriceDoubt("spot prices do not follow the list prices of their families", remedy, amount)
-    discounts: dict[_Move, float] = {}
-    for old, new in of_families:
-        if estimated & {old.name, new.name}:
-            discounts[old] = max(discounts.get(old, 0.0), _lost_discount(old, new))
-    if any(discounts.values()):
-        family = max(discounts, key=discounts.__getitem__).family
-        reason = f"{family.upper()} gets up to {_SUSTAINED_USE[family]:.0%} off for sustained use"
-        return PriceDoubt(reason, remedy, sum(discounts.values()))
+    for old, new in swaps:
+        is_alike = old.family == new.family and bool(family_of_type(old.name)) == bool(family_of_type(new.name))
+        if not is_alike and (unpriced := flat & {old.name, new.name}):
+            return PriceDoubt(f"there is no price for {min(unpriced) or 'nodes without a type'}", remedy)
+    of_spot = {name for name, terms, _ in before.estimated_prices | after.estimated_prices if terms == SPOT}
+    if unsure := [(amount, reason) for amount, reason in _unsure_amounts(swaps, estimated, of_spot) if amount > 0]:
+        return PriceDoubt(max(unsure)[1], remedy, sum(amount for amount, _ in unsure))
     for old, new in swaps:
         if {old.name, new.name} <= flat:
             return PriceDoubt("both instance types are estimated at the same flat rates", remedy, 0.0)
     return None
 
 
+def _unsure_amounts(
+    swaps: Sequence[tuple[_Move, _Move]], estimated: set[str], of_spot: set[str]
+) -> Iterator[tuple[float, str]]:
+    """Yield each monthly amount that may be no saving, and why. The sets have the types with estimated prices."""
+    lost, gained = dict.fromkeys(old for old, _ in swaps), dict.fromkeys(new for _, new in swaps)
+    for old in lost:
+        successors = [new for new in gained if (old, new) in swaps]
+        if discount := _sustained_use(old):
+            kept = min(
+                (_sustained_use(new) for new in successors if estimated & {old.name, new.name}), default=discount
+            )
+            amount = -old.rise * (1 - old.spot_share) * (1 - (1 - discount) / (1 - kept))
+            yield amount, f"{old.family.upper()} gets up to {discount:.0%} off for sustained use"
+        one_sided = [new for new in successors if (new.name in of_spot) != (old.name in of_spot)]
+        others = [new for new in successors if new in one_sided or (new.name in of_spot and new.family != old.family)]
+        amount = _SPOT_SPREAD * sum(new.rise for new in others) * old.rise / sum(move.rise for move in lost)
+        if (others and old.is_disallowed) or (one_sided and old.is_edited):
+            amount = -old.rise
+        yield amount * old.spot_share, "spot prices do not follow the list prices of their families"
+
+
+def _sustained_use(move: _Move) -> float:
+    return _SUSTAINED_USE.get(move.family, 0.0) if cloud_of(move.name) == "gcp" else 0.0
+
+
 def _moves(before: LoadedSimulation, after: LoadedSimulation, evidence: Evidence) -> Iterator[_Move]:
     old, new = _monthly(evidence.untouched, evidence.hours), _monthly(evidence.changed, evidence.hours)
     old_offers, new_offers = _offers(before), _offers(after)
+    nodes, outdated = priced_nodes(before), outdated_nodes(after) - outdated_nodes(before)
+    pool_of = {node: pool.name for pool in after.pools for node in pool.given}
+    families = {(pool, family_name(name)) for name, offers in new_offers.items() for pool, _ in offers}
     for name in sorted({*old, *new}):
-        rise, is_edited = new[name] - old[name], old_offers[name] != new_offers[name]
-        if rise < 0 and is_edited and not new_offers[name]:
+        family, rise, is_edited = family_name(name), new[name] - old[name], old_offers[name] != new_offers[name]
+        prices = {key: node.price for key, node in nodes.items() if node.offering.instance_type == name and node.price}
+        offering = {pool for pool, _ in new_offers[name]}
+        leaving = {node: price for node, price in prices.items() if node in outdated and pool_of[node] not in offering}
+        if rise < 0 and leaving:
             # The run has also paid for these nodes until they were replaced.
-            rise = -old[name]
-        is_notable = is_edited or abs(rise) > _NOTABLE * max(old[name], new[name])
-        yield _Move(name=name, family=family_name(name), rise=rise, is_edited=is_edited, is_notable=is_notable)
+            rise = min(rise, -old[name] * sum(leaving.values()) / sum(prices.values()))
+        if moving := leaving or prices:
+            spot_share = fmean([nodes[node].offering.capacity_type == SPOT for node in moving], list(moving.values()))
+        else:
+            spot_share = float(any(terms == SPOT for _, terms in old_offers[name]))
+        pools = {pool_of[node] for node in leaving} or {pool for pool, _ in old_offers[name] if pool}
+        yield _Move(
+            name=name,
+            family=family,
+            rise=rise,
+            is_edited=is_edited,
+            is_notable=is_edited or abs(rise) > _NOTABLE * max(old[name], new[name]),
+            spot_share=spot_share,
+            is_disallowed=any((pool, family) not in families for pool in pools),
+        )
 
 
 def _is_swap(old: _Move, new: _Move) -> bool:
@@ -119,42 +149,10 @@ def _offers(loaded: LoadedSimulation) -> dict[str, set[tuple[str, str]]]:
     """Return the pools and capacity types of each instance type. The nodes of fixed groups have no pool."""
     offers: dict[str, set[tuple[str, str]]] = defaultdict(set)
     for pool in loaded.pools:
-        for machine in pool.types:
+        for machine in () if pool.is_deleted else pool.types:
             offers[machine.name].update((pool.name, offer.capacity_type) for offer in machine.offers)
     pooled = {name for pool in loaded.pools for name in pool.given}
     for name, node in priced_nodes(loaded).items():
         if name not in pooled:
             offers[node.offering.instance_type].add(("", node.offering.capacity_type))
     return offers
-
-
-def _of_spot(
-    swaps: Sequence[tuple[_Move, _Move]], before: LoadedSimulation, after: LoadedSimulation, evidence: Evidence
-) -> list[tuple[_Move, _Move]]:
-    """Return the swaps from spot to spot with an estimated price. A move to spot keeps its assumed discount."""
-    sides = evidence.untouched, evidence.changed
-    old_share, new_share = (fmean([run.values.get("spotShare", 0.0) for run in runs] or [0.0]) for runs in sides)
-    if not old_share or new_share > old_share + _MORE_SPOT:
-        return []
-    estimated = {name for name, terms, _ in before.estimated_prices | after.estimated_prices if terms == SPOT}
-    old_spot, new_spot = _spot_types(before), _spot_types(after)
-    of_spot = ((old, new) for old, new in swaps if old.name in old_spot and new.name in new_spot)
-    doubtful = []
-    for old, new in of_spot:
-        names = {old.name, new.name}
-        has_one_rate = old.family == new.family and names <= estimated
-        if names & estimated and not has_one_rate:
-            doubtful.append((old, new))
-    return doubtful
-
-
-def _spot_types(loaded: LoadedSimulation) -> set[str]:
-    return {name for name, offers in _offers(loaded).items() if any(terms == SPOT for _, terms in offers)}
-
-
-def _lost_discount(old: _Move, new: _Move) -> float:
-    """Return the monthly saving in list prices that the loss of the discount for sustained use would take back."""
-    if cloud_of(old.name) != "gcp":
-        return 0.0
-    old_paid, new_paid = (1 - _SUSTAINED_USE.get(move.family, 0.0) for move in (old, new))
-    return -old.rise * max(1 - old_paid / new_paid, 0.0)

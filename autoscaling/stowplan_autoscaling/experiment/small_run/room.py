@@ -141,7 +141,7 @@ class SpareCapacity:
         most_nodes = min(np.inf if pool.spec.max is None else pool.spec.max, len(nodes) + self._spare_nodes(pool))
         if has_unknown_maximum(pool, self._loaded):
             most_nodes = len(nodes)
-        sizes = [amounts_of(machine.allocatable) for machine in pool.types]
+        sizes = [amounts_of(machine.allocatable) for machine in pool.preferred_types]
         ceiling = np.full(4, np.inf) if np.isinf(most_nodes) else most_nodes * np.min(sizes, axis=0)
         for resource, text in pool.spec.limits.items():
             limit = amounts_of({resource: text})

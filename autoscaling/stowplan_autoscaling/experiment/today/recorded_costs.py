@@ -143,10 +143,13 @@ class RecordedCosts:
         nodes = nodes or [node for node in placement.nodes_for(workload) if _suits(placement.allocatable[node], size)]
         if prices := [self._prices.get(node, 0.0) * _share_of(placement.allocatable[node], size) for node in nodes]:
             return sum(prices) / len(prices)
-        for machine in (machine for pool in placement.pools(workload) for machine in pool.types):
-            if _suits(allocatable := amounts_of(machine.allocatable), size):
-                prices += [offer.price * _share_of(allocatable, size) for offer in machine.offers]
-        return min(prices, default=0.0)
+        ranked = []
+        for pool in placement.pools(workload):
+            for machine in pool.types:
+                if machine.offers and _suits(allocatable := amounts_of(machine.allocatable), size):
+                    price = min(offer.price for offer in machine.offers) * _share_of(allocatable, size)
+                    ranked.append((pool.weighted(machine, price), price))
+        return min(ranked)[1] if ranked else 0.0
 
 
 def _suits(allocatable: Floats, size: Floats) -> bool:

@@ -176,7 +176,7 @@ def _from_catalog(pool: Pool, like: str, kind: str, shape: Sequence[float]) -> t
         for offer in each.offers
         if offer.capacity_type == terms.capacity_type and offer.zone in {"", terms.zone}
     ]
-    return min(found, key=lambda each: each[0], default=None)
+    return min(found, key=lambda each: pool.weighted(each[1], each[0]), default=None)
 
 
 def node_ends(history: History) -> dict[str, float]:

@@ -136,7 +136,9 @@ def _machine_of(node: NodeTraits, pool: Pool) -> MachineType | None:
         if machine.offers and gpus_of(machine.allocatable) >= node.gpus
         if size_distance(node.shape, shape_of(machine.allocatable)) <= SAME_SIZE
     )
-    return min(alike, key=lambda machine: min(offer.price for offer in machine.offers), default=None)
+    return min(
+        alike, key=lambda machine: min(pool.weighted(machine, offer.price) for offer in machine.offers), default=None
+    )
 
 
 def _node(name: str, traits: NodeTraits, pool: Pool, machine: MachineType, offer: Offer, start: int) -> Object:

@@ -21,8 +21,6 @@ class Estimation:
     """The types whose price rests on the flat rates."""
     scaled: frozenset[str] = frozenset()
     """The types whose price is scaled to the stated prices."""
-    for_pods: frozenset[str] = frozenset()
-    """The types that a NodePool got for pods that fit none of its own families, and that other pods may use too."""
     currency: str = DEFAULT_CURRENCY
 
     def basis(self, instance_type: str) -> str:

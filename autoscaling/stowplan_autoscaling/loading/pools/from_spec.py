@@ -129,7 +129,7 @@ def machines_of(
     if len(unpriced) == len(names):
         left_out = set()
     types.left_out.update(left_out)
-    machines = []
+    machines, members = [], members or types.peers(pool.labels)
     for name in names:
         if name in left_out:
             continue
@@ -142,7 +142,7 @@ def machines_of(
             if price is None and not is_closed:
                 price = stated[terms] if terms in stated else types.estimate(name, zone, terms)
             if price is not None:
-                offers.append(Offer(zone, terms, price))
+                offers.append(types.with_attached_gpus(name, Offer(zone, terms, price), members))
         machines.append(replace(types.machine(name, members, node_class), offers=tuple(offers)))
     return tuple(machines)
 
@@ -187,18 +187,18 @@ def node_offers(spec: SimulationSpec, types: InstanceTypes, objects: Sequence[Ma
 
 
 def _hardware_of(node: Manifest) -> tuple[str, ...]:
-    """Return a node's instance type, CPU and memory."""
+    """Return a node's instance type, CPU, memory and GPUs."""
     name, _, _ = offering_of(labels_of_node(node))
     capacity = at(node.value, "status", "capacity")
-    return name, str(capacity.get("cpu")), str(capacity.get("memory"))
+    return name, str(capacity.get("cpu")), str(capacity.get("memory")), str(capacity.get("nvidia.com/gpu"))
 
 
 def _price_of_node(node: Manifest, types: InstanceTypes, name: str, zone: str, terms: str) -> float | None:
     """Real nodes and real instance types always cost something; a node that the user made up may be free."""
     price = types.price(name, zone, terms)
     if price is None and (node.dumped or name in types.catalog.hardware):
-        return types.estimate(name, zone, terms, node)
-    return price
+        price = types.estimate(name, zone, terms, node)
+    return None if price is None else types.with_attached_gpus(name, Offer(zone, terms, price), [node.name]).price
 
 
 # ---- checks --------------------------------------------------------------------------------------------------------

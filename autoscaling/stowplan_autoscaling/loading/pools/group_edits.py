@@ -10,6 +10,7 @@ from itertools import zip_longest
 from typing import Any, Final
 
 from stowplan_autoscaling.ecosystem.clouds import service_of_group
+from stowplan_autoscaling.ecosystem.clouds.gcp import ACCELERATOR
 from stowplan_autoscaling.inputs.errors import FieldError, InputError
 from stowplan_autoscaling.loading.known import labels_of_node
 from stowplan_autoscaling.loading.manifests import Manifest
@@ -29,7 +30,7 @@ from .members import offering_of
 OUTDATED: Final = "stowplan.io/outdated"
 """A run drains the nodes with this annotation, and replaces them as far as their group's maximum allows."""
 
-_PREFIX_DELEGATION: Final = ("110", "250")
+PREFIX_DELEGATION: Final = ("110", "250")
 """On AWS these pod limits are a setting of the group. Others follow from the network interfaces of the type."""
 
 
@@ -110,6 +111,9 @@ def with_provider_marks(pool: NodePool, node: Manifest) -> NodePool:
     """Return a pool with the labels and taints that the provider of `node` gives its new instances."""
     service, is_spot = service_of_group(labels_of_node(node)), SPOT in pool.capacity_types
     labels = service.new_node_labels(pool.instance_types[0], is_spot)
+    shape = inferred(pool.instance_types[0])
+    if shape is not None and (model := shape.labels().get(ACCELERATOR)):
+        labels = {**labels, ACCELERATOR: model}
     taints = [taint for taint in pool.taints if (taint.key, taint.value) != service.spot_taint]
     if is_spot and service.spot_taint:
         key, value = service.spot_taint
@@ -124,7 +128,7 @@ def with_outdated_nodes(pool: Pool, members: Sequence[Manifest]) -> Pool:
         return pool
     pool = replace(pool, drifted=frozenset(node.name for node in outdated))
     limit = str(at(outdated[0].value, "status", "allocatable").get("pods") or "")
-    if not limit or (limit not in _PREFIX_DELEGATION and not service_of_group(pool.spec.labels).sets_pod_limit):
+    if not limit or (limit not in PREFIX_DELEGATION and not service_of_group(pool.spec.labels).sets_pod_limit):
         return pool
     types = (
         replace(kind, capacity={**kind.capacity, "pods": limit}, allocatable={**kind.allocatable, "pods": limit})

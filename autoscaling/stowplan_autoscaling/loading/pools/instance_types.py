@@ -14,7 +14,8 @@ from functools import cached_property
 from statistics import median
 from typing import Final, NamedTuple
 
-from stowplan_autoscaling.ecosystem.clouds import is_serverless
+from stowplan_autoscaling.ecosystem.clouds import group_of, is_serverless
+from stowplan_autoscaling.ecosystem.clouds.gcp import ACCELERATOR
 from stowplan_autoscaling.inputs.errors import FieldError, shown
 from stowplan_autoscaling.loading.known import labels_of_node
 from stowplan_autoscaling.loading.manifests import Manifest
@@ -29,7 +30,16 @@ from stowplan_autoscaling.spec.cluster import Reservations
 from stowplan_autoscaling.spec.errors import near, some_of
 from stowplan_autoscaling.spec.node_pools import InstanceType
 from stowplan_autoscaling.spec.simulation import SimulationSpec
-from stowplan_autoscaling.supply.pools import ARCH_LABEL, INSTANCE_TYPE_LABEL, ON_DEMAND, OS_LABEL, SPOT, MachineType
+from stowplan_autoscaling.supply.pools import (
+    ARCH_LABEL,
+    INSTANCE_TYPE_LABEL,
+    KARPENTER_POOL_LABEL,
+    ON_DEMAND,
+    OS_LABEL,
+    SPOT,
+    MachineType,
+    Offer,
+)
 from stowplan_autoscaling.text.terms import Term, field_advice
 from stowplan_scheduler.names import REGION_LABEL, ZONE_LABEL
 from stowplan_scheduler.quantity import NANOS, parse_quantity, quantity_text
@@ -81,14 +91,13 @@ class InstanceTypes:
     """This class holds a simulation's instance types. It raises FieldError for invalid spec.instanceTypes.
 
     `estimates` has the prices estimated so far. `left_out` has the types that a pool allows but does not buy, as they
-    have no price. `inferred` has those with a built-in shape, and `for_pods` is as in `Estimation`.
+    have no price. `inferred` has those with a built-in shape.
     """
 
     def __init__(self, spec: SimulationSpec, catalog: Catalog, book: PriceBook, objects: Sequence[Manifest]) -> None:
         self.book = book
         self.catalog = catalog
         self.estimates: set[Estimate] = set()
-        self.for_pods: set[str] = set()
         self._places: dict[str, str] = {}
         self._place = region_of(spec, objects) or _commonest(ZONE_LABEL, objects)
         self._is_fitted = spec.recording is not None
@@ -102,6 +111,7 @@ class InstanceTypes:
             name = labels_of_node(manifest).get(INSTANCE_TYPE_LABEL)
             if name and manifest.dumped and (node := _observed(manifest)):
                 self._nodes.setdefault(name, []).append(node)
+        self._by_name = {node.name: node for nodes in self._nodes.values() for node in nodes}
         self._own: dict[str, tuple[InstanceType, str]] = {}
         for index, each in enumerate(spec.instance_types):
             self.add(each, f"spec.instanceTypes[{index}]")
@@ -131,6 +141,18 @@ class InstanceTypes:
     def names(self) -> list[str]:
         """Return the names of the types that the simulation, the dump or the catalog has."""
         return sorted({*self.catalog.hardware, *self.catalog.complete, *self._nodes, *self._own})
+
+    @property
+    def of_karpenter(self) -> list[str]:
+        """Return the types of the nodes that Karpenter has launched."""
+        return sorted(
+            {name for name, nodes in self._nodes.items() for node in nodes if KARPENTER_POOL_LABEL in node.labels}
+        )
+
+    @property
+    def has_catalog(self) -> bool:
+        """Return whether a catalog says which types there are."""
+        return bool(self.catalog.hardware or self.catalog.complete)
 
     @property
     def has_own(self) -> bool:
@@ -163,9 +185,13 @@ class InstanceTypes:
             own, complete, node = self.own(name), self.catalog.complete.get(name), self._typical(name, (), "linux")
             capacity = node.capacity if node else _nanos(complete.capacity if complete else {})
             arch = self._architecture(name, node)
-            return _hardware_of(
+            seen = _hardware_of(
                 name, capacity | _nanos(self.before_slicing(name)) | _nanos(own.capacity if own else {}), arch
             )
+            listed = None if own or self.has_catalog else generic.inferred(name)
+            if listed is None:
+                return seen
+            return replace(seen, pods=listed.pods, local_storage=listed.local_storage, traits=listed.traits)
         return self._hardware[name]
 
     def before_slicing(self, name: str) -> dict[str, str]:
@@ -203,10 +229,40 @@ class InstanceTypes:
         node = self._typical(name, members, os)
         if node is not None and node.name in members:
             os = node.labels.get(OS_LABEL, os) if os == "linux" else os
+        elif node_class is None and name not in self._own and architecture == "amd64" and self._run_windows(members):
+            os = "windows"
         capacity, allocatable = self._amounts(name, node, node_class, is_member=bool(node and node.name in members))
+        if self._takes_gpus(name):
+            host = self._gpu_host(members)
+            capacity = _with_gpus(capacity, host.capacity if host else {})
+            allocatable = _with_gpus(allocatable, host.allocatable if host else {})
         return MachineType(
             name=name, capacity=capacity, allocatable=allocatable, architecture=architecture, os=os, labels=labels
         )
+
+    def peers(self, labels: Mapping[str, str]) -> set[str]:
+        """Return the nodes that show the settings of a pool without nodes: those of its group, or with its GPUs."""
+        if group := group_of(labels):
+            return {name for name, node in self._by_name.items() if group_of(node.labels) == group}
+        model = labels.get(ACCELERATOR)
+        return {name for name, node in self._by_name.items() if model and node.labels.get(ACCELERATOR) == model}
+
+    def _among(self, members: Collection[str]) -> list[_Node]:
+        return [self._by_name[name] for name in sorted(members) if name in self._by_name]
+
+    def _run_windows(self, members: Collection[str]) -> bool:
+        return {node.labels.get(OS_LABEL) for node in self._among(members)} == {"windows"}
+
+    def _takes_gpus(self, name: str) -> bool:
+        """Return whether a type has only the GPUs that a node group attaches to it, as Google's N1 does."""
+        family, own, listed = family_of_type(name), self.own(name), self.catalog.hardware.get(name)
+        is_stated = (own and _NVIDIA in own.capacity) or (listed and listed.gpus) or name in self.catalog.complete
+        return bool(family and family.per_gpu and not family.gpu_model and not is_stated)
+
+    def _gpu_host(self, members: Collection[str]) -> _Node | None:
+        """Return the member with the most attached GPUs, since the driver may not have started on others."""
+        nodes = (node for node in self._among(members) if self._takes_gpus(node.labels[INSTANCE_TYPE_LABEL]))
+        return max(nodes, key=lambda node: (_physical_gpus(node), _NVIDIA in node.capacity), default=None)
 
     def _architecture(self, name: str, node: _Node | None) -> str:
         """Return a type's architecture, or an empty string if no source states it."""
@@ -296,7 +352,8 @@ class InstanceTypes:
         """Estimate a missing price. `node` gives the shape of an unknown type. Without any shape, return None."""
         price = self.price(name, zone, ON_DEMAND)
         if price is None and name in self:
-            price = self._from_rates(self.hardware(name), zone)
+            shape = self.hardware(name)
+            price = self._from_rates(replace(shape, gpus=0) if self._takes_gpus(name) else shape, zone)
         elif price is None:
             seen = None if node is None else _observed(node)
             if seen is None:
@@ -307,6 +364,25 @@ class InstanceTypes:
             price = round(price * (1 - self._spot_discount), 9)
         self.estimates.add((name, capacity_type, price))
         return price
+
+    def with_attached_gpus(self, name: str, offer: Offer, members: Collection[str]) -> Offer:
+        """Return an offer with the estimated price of the GPUs that these nodes have. A user's price includes them."""
+        host = self._gpu_host(members) if self._takes_gpus(name) else None
+        if host is None or not _physical_gpus(host):
+            return offer
+        own, stated = (
+            self.own(name),
+            (self.book.price(name, offer.zone, terms) for terms in (offer.capacity_type, ON_DEMAND)),
+        )
+        if (own and own.price is not None) or any(price is not None for price in stated):
+            return offer
+        gpus = Hardware(name=name, cpus=0, memory=0, gpus=_physical_gpus(host))
+        added = self._from_rates(gpus, offer.zone)
+        if offer.capacity_type == SPOT:
+            added *= 1 - self._spot_discount
+        price = round(offer.price + added, 9)
+        self.estimates.add((name, offer.capacity_type, price))
+        return offer._replace(price=price)
 
     def _from_rates(self, shape: Hardware, zone: str) -> float:
         """Return the on-demand price by the built-in rates. Raises FieldError."""
@@ -344,7 +420,7 @@ class InstanceTypes:
         family = family_of_type(name)
         if family is None:
             return False
-        models = (node.labels.get("cloud.google.com/gke-accelerator") for node in self._nodes.get(name, ()))
+        models = (node.labels.get(ACCELERATOR) for node in self._nodes.get(name, ()))
         return bool(family.gpu_model) or all(model in {None, "nvidia-tesla-t4"} for model in models)
 
     def estimation(self, sold: Collection[str]) -> Estimation:
@@ -358,7 +434,6 @@ class InstanceTypes:
             places=places,
             flat=frozenset(flat),
             scaled=frozenset(scaled),
-            for_pods=frozenset(self.for_pods),
             currency=self.book.currency,
         )
 
@@ -435,6 +510,18 @@ def _before_slicing(node: _Node, known: int) -> dict[str, str]:
     count = known or counted or max(round(whole), 1)
     physical = dict.fromkeys(advertised, 0) | {_NVIDIA: count}
     return {name: str(amount) for name, amount in physical.items() if amount != advertised.get(name, 0)}
+
+
+def _physical_gpus(node: _Node) -> int:
+    """Return the NVIDIA GPUs that a node is billed for. GKE labels a node before its driver runs."""
+    count = (node.capacity | _nanos(_before_slicing(node, 0))).get(_NVIDIA, 0) // NANOS
+    return count or int(ACCELERATOR in node.labels)
+
+
+def _with_gpus(amounts: Mapping[str, str], of_host: Mapping[str, int]) -> dict[str, str]:
+    """Return a type's amounts with the GPUs of another node in place of its own."""
+    kept = {resource: amount for resource, amount in amounts.items() if not resource.startswith(_NVIDIA)}
+    return kept | _texts({resource: nanos for resource, nanos in of_host.items() if resource.startswith(_NVIDIA)})
 
 
 def _hardware_of(name: str, capacity: Mapping[str, int], architecture: str) -> Hardware:

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import re
 from collections.abc import Iterator, Mapping, Sequence
+from contextlib import suppress
 from dataclasses import replace
 from typing import Any, Final
 
@@ -14,9 +15,10 @@ from stowplan_autoscaling.inputs.errors import FieldError, shown
 from stowplan_autoscaling.loading.dumps.fields import condition_of
 from stowplan_autoscaling.loading.known import labels_of_node
 from stowplan_autoscaling.loading.manifests import Manifest
-from stowplan_autoscaling.loading.pool_objects import CLAIM, KARPENTER, PoolObjects, group_of
+from stowplan_autoscaling.loading.pool_objects import CLAIM, KARPENTER, POOL, PoolObjects, group_of
 from stowplan_autoscaling.loading.validation.node_labels import check_key, check_taints, check_value
 from stowplan_autoscaling.loading.workloads.pool_use import pods_of, wants_windows
+from stowplan_autoscaling.prices.rates import cloud_rates
 from stowplan_autoscaling.spec.cluster import Taint
 from stowplan_autoscaling.spec.errors import field_error, some_of
 from stowplan_autoscaling.spec.gaps import Notices, new_gap
@@ -27,15 +29,18 @@ from stowplan_autoscaling.supply.karpenter import labels as keys
 from stowplan_autoscaling.supply.karpenter.requirement import Requirement, exists, one_of
 from stowplan_autoscaling.supply.karpenter.requirements import Requirements
 from stowplan_autoscaling.supply.pools import ON_DEMAND, POOL_LABEL, SPOT, WINDOWS_ONLY, Pool, picked
+from stowplan_scheduler.objects import Taint as NodeTaint
 from stowplan_scheduler.quantity import parse_quantity
 
 from .from_spec import given_nodes, machines_of
+from .group_edits import PREFIX_DELEGATION
 from .instance_types import InstanceTypes, NodeClass
 from .karpenter_flags import KarpenterFlags
 from .members import completed, members_of
 from .node_classes import class_of
 from .reservations import with_reservations, with_reserved_nodes
-from .selection import ZONE_ID, allowed_types, allowed_zones, is_about_types, satisfies
+from .selection import ZONE_ID, allowed_types, allowed_zones, is_about_types, satisfies, unchecked_labels
+from .unlisted import UnlistedTypes
 
 _VERSIONS: Final = (f"{KARPENTER}/v1", f"{KARPENTER}/v1beta1")
 _TEMPLATE: Final = "spec.template"
@@ -46,6 +51,10 @@ _OF_PLACES: Final = (keys.ZONE, ZONE_ID, keys.CAPACITY_TYPE, keys.NODE_POOL)
 
 class UnusableError(FieldError):
     """A NodePool is valid, but cannot have a node in this simulation."""
+
+
+class UnlistedError(UnusableError):
+    """A NodePool allows only families that the built-in table lacks."""
 
 
 class KarpenterPools:
@@ -65,6 +74,8 @@ class KarpenterPools:
         self._pool_objects = pool_objects
         self._notices = notices
         self._warnings = notices.warnings
+        self.unlisted: dict[str, UnlistedTypes] = {}
+        """What each NodePool so far may buy beyond the built-in types. It is empty with a catalog."""
 
     def pool(self, manifest: Manifest, objects: Sequence[Manifest]) -> Pool:
         """Return the pool of a NodePool, with its present nodes."""
@@ -154,13 +165,33 @@ class KarpenterPools:
         node_class = resolved.node_class
         if wanted.get(keys.OS).single == "windows" and not node_class.settings.family:
             node_class = replace(node_class, settings=replace(node_class.settings, family="Windows"))
-        node_class = _with_pod_limit(node_class, members)
+        node_class = _with_pod_limit(node_class, members, is_unseen=resolved.is_absent and not types.has_catalog)
         of_types = [each for each in wanted if is_about_types(each.key, types)]
         earlier = wanted if before is template else _requirements(before, f"{_TEMPLATE}.spec")
-        of_types_before = [requirement for requirement in earlier if is_about_types(requirement.key, types)]
+        is_new = not (members or self._pool_objects.before(manifest).dumped)
+        choices = list(self._requirements_in_use(objects)) if is_new else []
+        of_types_before = [
+            [rule for rule in rules if is_about_types(rule.key, types)] for rules in choices or [earlier]
+        ]
+        unlisted = None
+        if manifest.kind == POOL and node_class.cloud in cloud_rates() and not (types.has_catalog or types.has_own):
+            unlisted = self.unlisted[manifest.name] = UnlistedTypes(
+                requirements=wanted.adding(Requirements.of_labels({**resolved.labels, keys.NODE_POOL: manifest.name})),
+                taints=tuple(
+                    NodeTaint(key=own.key, value=own.value, effect=own.effect) for own in template.spec.taints
+                ),
+                cloud=node_class.cloud,
+                prefix=node_class.prefix,
+            )
         running = sorted({labels_of_node(node).get(keys.INSTANCE_TYPE, "") for node in members.values()})
         try:
             allowed, open_pool = allowed_types(of_types, types, node_class, notes, running, of_types_before)
+        except FieldError as error:
+            # A single type that is not known is likely a typo, and its error suggests the right name.
+            if unlisted and wanted.get(keys.INSTANCE_TYPE).complement and unlisted.lacking(wanted):
+                raise UnlistedError(error.field, error.message) from None
+            raise UnusableError(error.field, error.message) from None
+        try:
             zones = allowed_zones(wanted, resolved.zones, types, objects, [zone for _, zone in resolved.reservations])
         except FieldError as error:
             raise UnusableError(error.field, error.message) from None
@@ -210,11 +241,11 @@ class KarpenterPools:
             annotations=template.metadata.annotations,
         )
         if open_pool is not None:
-            pool = open_pool.with_types_for(
-                (pod for _, pod in pods_of(objects, self._spec.demand)),
-                pool,
-                lambda more: machines_of(spec, more, zones, types, members, node_class=node_class),
+            pool = open_pool.with_last_resort(
+                pool, lambda more: machines_of(spec, more, zones, types, members, node_class=node_class)
             )
+        if unlisted is not None:
+            pool = replace(pool, unchecked_labels=unchecked_labels(of_types, pool, types))
         given = given_nodes(pool, members, types, node_class)
         has_changed = resolved.has_changed or _hashed(template) != _hashed(before)
         drifted = _drifted_claims(self._pool_objects) | {
@@ -232,6 +263,14 @@ class KarpenterPools:
             raise UnusableError("", "it allows only reserved capacity, and none of its node class's reservations")
         return pool
 
+    def _requirements_in_use(self, objects: Sequence[Manifest]) -> Iterator[Requirements]:
+        """Yield the requirements under which Karpenter has bought the cluster's nodes, for each NodePool."""
+        for manifest in (*self._pool_objects.of(POOL, KARPENTER), *self._pool_objects.deleted_pools):
+            if members_of(manifest.name, objects, (keys.NODE_POOL,)):
+                # That pool reports its own errors.
+                with suppress(FieldError):
+                    yield _requirements(self._pool_spec(self._pool_objects.before(manifest), []).template, "")
+
     def _min_values(
         self, wanted: Requirements, of_types: Sequence[Requirement], sold: Sequence[Mapping[str, str]], notes: list[str]
     ) -> Iterator[Requirement]:
@@ -240,8 +279,7 @@ class KarpenterPools:
             if each.min_values is None or not (each in of_types or each.key in {keys.ZONE, keys.CAPACITY_TYPE}):
                 continue
             values = {labels.get(each.key) for labels in sold}
-            has_catalog = bool(self._types.catalog.hardware or self._types.catalog.complete)
-            if each in of_types and (None in values or (len(values) < each.min_values and not has_catalog)):
+            if each in of_types and (None in values or (len(values) < each.min_values and not self._types.has_catalog)):
                 notes.append(f"minValues of {each.key} is not applied: too few instance types are known")
                 continue
             if each in of_types and len(values) < each.min_values:
@@ -338,10 +376,16 @@ def _requirements(template: Template, field: str) -> Requirements:
     return Requirements.of([*expressions, *(one_of(key, value) for key, value in template.metadata.labels.items())])
 
 
-def _with_pod_limit(node_class: NodeClass, members: Mapping[str, Manifest]) -> NodeClass:
-    """Take maxPods from the pool's nodes on Azure and Google Cloud, where its default depends on the network."""
+def _with_pod_limit(node_class: NodeClass, members: Mapping[str, Manifest], *, is_unseen: bool) -> NodeClass:
+    """Take maxPods from the pool's nodes on Azure and Google Cloud, where its default depends on the network.
+
+    On AWS, the nodes of a node class that `is_unseen` show whether it uses prefix delegation.
+    """
     limits = {str(_mapping(_mapping(node.value, "status"), "capacity").get("pods")) for node in members.values()}
-    is_default = node_class.cloud in {"azure", "gcp"} and node_class.settings.max_pods is None and not node_class.before
+    is_setting = node_class.cloud in {"azure", "gcp"} or (
+        node_class.cloud == "aws" and is_unseen and limits.issubset(PREFIX_DELEGATION)
+    )
+    is_default = is_setting and node_class.settings.max_pods is None and not node_class.before
     if not is_default or len(limits) != 1 or not min(limits).isdecimal():
         return node_class
     return replace(node_class, settings=replace(node_class.settings, max_pods=int(min(limits))))

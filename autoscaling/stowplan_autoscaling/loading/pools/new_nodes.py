@@ -107,7 +107,7 @@ def address_gaps(pools: Sequence[Pool], objects: Sequence[Manifest], types: Inst
     if not env or env.get("ENABLE_PREFIX_DELEGATION", "false") != "false" or env.get("ENABLE_IPv6") == "true":
         return
     for pool in pools:
-        shapes = [(each, types.hardware(each.name)) for each in pool.types]
+        shapes = [(each, types.hardware(each.name)) for each in pool.preferred_types]
         short = [
             each.name
             for each, hardware in shapes

@@ -1,28 +1,28 @@
 """Choose instance types from the table of rates for a Karpenter NodePool that has no catalog.
 
 The real Karpenter has passed over the families that a pool allows and does not run, for reasons that no snapshot
-shows. Offering them would invent a saving, so a pool gets another family only if a change or a pod calls for it.
+shows. Offering them at their price would invent a saving, so they are a last resort for pods that fit no other.
 """
 
 from __future__ import annotations
 
 from collections.abc import Callable, Iterable, Iterator, Sequence
 from dataclasses import replace
+from typing import Final
 
-import msgspec
-
-from stowplan_autoscaling.loading.workloads.pool_use import problem_of, selected_labels
 from stowplan_autoscaling.prices.generic import inferred, names_in_family
-from stowplan_autoscaling.prices.hardware import TYPE_PREFIXES, Cloud
+from stowplan_autoscaling.prices.hardware import Cloud
 from stowplan_autoscaling.prices.rates import Family, cloud_rates, family_name, family_of_type
-from stowplan_autoscaling.supply.pools import INSTANCE_TYPE_LABEL, MachineType, Pool
-from stowplan_scheduler.objects import Pod, PodSpec
-from stowplan_scheduler.tolerations import find_untolerated_taint
+from stowplan_autoscaling.supply.pools import MachineType, Pool
 
 from .instance_types import InstanceTypes
 
 Filter = Callable[[Iterable[str]], list[str]]
 """A function that returns those of some instance types that a pool's requirements allow."""
+
+_LAST_RESORT: Final = 100
+_BESIDE_GPUS: Final = 4
+"""The factor in a pool that has GPU types. It is low enough that a pod with one GPU gets no node with eight."""
 
 
 class OpenPool:
@@ -36,9 +36,8 @@ class OpenPool:
             self._groups.setdefault(family.group, []).append(family)
 
     def choose(self, own: Sequence[str], allowed_before: Filter | None) -> list[str]:
-        """Return the types of a pool that runs or names the types `own`. `allowed_before` is set if it has changed."""
-        groups = {family.group for family in map(family_of_type, own) if family is not None}
-        names = [name for group in self._groups if group in groups for name in self._names(self._groups[group])]
+        """Return the preferred types of a pool that runs or names `own`. `allowed_before` is set if it has changed."""
+        names = self._siblings(own)
         for unknown in sorted({family_name(name) for name in own if family_of_type(name) is None}):
             names += self._types.assume(filter(None, map(inferred, names_in_family(unknown))))
         names = self._allowed([*own, *names])
@@ -51,33 +50,34 @@ class OpenPool:
             more = []
         return names + [name for group in more for name in group]
 
-    def with_types_for(
-        self, pods: Iterable[Pod], pool: Pool, machines: Callable[[Sequence[str]], tuple[MachineType, ...]]
-    ) -> Pool:
-        """Return the pool with more families for the pods that fit none of its types, such as the first GPU pod."""
-        tolerating = [pod for pod in pods if find_untolerated_taint(pool.taints, pod.spec.tolerations) is None]
-        unfit = _unfit(tolerating, pool)
-        for names in self._spare(unfit) if unfit else ():
-            present = {machine.name for machine in pool.types}
-            spare = replace(pool, types=machines([name for name in names if name not in present]))
-            still_unfit = _unfit(unfit, spare)
-            if len(still_unfit) < len(unfit):
-                takers = len(tolerating) - len(_unfit(tolerating, spare))
-                if takers > len(unfit) - len(still_unfit):
-                    self._types.for_pods.update(machine.name for machine in spare.types)
-                pool = replace(pool, types=(*pool.types, *spare.types))
-            unfit = still_unfit
-            if not unfit:
-                break
-        return pool
+    def of_other_pools(self) -> list[str]:
+        """Return the types that a pool without nodes takes over. GPU nodes alone show no choice for other pods."""
+        names = [name for name in self._types.of_karpenter if self._allowed([name, *self._siblings([name])])]
+        if all(self._types.hardware(name).gpus for name in names) and any(self._widely_sold(with_gpus=False)):
+            return []
+        return names
 
-    def _spare(self, pods: Iterable[Pod]) -> Iterator[list[str]]:
-        """Yield the types that run elsewhere in the cluster, the widely sold groups, and those that pods may select."""
-        yield from ([name] for name in self._allowed(self._types.names))
-        yield from self._widely_sold(with_gpus=False)
-        yield from self._widely_sold(with_gpus=True)
-        if any(key.startswith((*TYPE_PREFIXES, INSTANCE_TYPE_LABEL)) for pod in pods for key in selected_labels(pod)):
-            yield from (self._allowed(self._names(families)) for families in self._groups.values())
+    def with_last_resort(self, pool: Pool, machines: Callable[[Sequence[str]], tuple[MachineType, ...]]) -> Pool:
+        """Return the pool with all other types that it allows, from the table and from the cluster's nodes."""
+        names = {name for families in self._groups.values() for name in self._names(families)} | {*self._types.names}
+        others = machines(self._allowed(names - {machine.name for machine in pool.types}))
+        factor = _BESIDE_GPUS if any(map(self._has_gpus, pool.types)) else _LAST_RESORT
+        # The smallest types cost so little that no factor alone keeps a small pod on the pool's own.
+        floor = min(map(_price, pool.types))
+        factors = {
+            machine.name: factor if self._has_gpus(machine) or not _price(machine) else factor + floor / _price(machine)
+            for machine in others
+        }
+        return replace(pool, types=(*pool.types, *others), last_resort=factors)
+
+    def _siblings(self, names: Iterable[str]) -> list[str]:
+        """Return all types of the table's groups that have one of these."""
+        groups = {family.group for family in map(family_of_type, names) if family is not None}
+        groups |= {group.removesuffix("-flex") for group in groups}
+        return self._names(family for group in self._groups if group in groups for family in self._groups[group])
+
+    def _has_gpus(self, machine: MachineType) -> bool:
+        return self._types.hardware(machine.name).gpus > 0
 
     def _widely_sold(self, *, with_gpus: bool, passed_over: Filter | None = None) -> Iterator[list[str]]:
         """Yield the allowed types of the table's first group that has any, for each architecture and GPU model."""
@@ -96,18 +96,5 @@ class OpenPool:
         return self._types.assume(shape for family in families for shape in family.shapes.values())
 
 
-def _unfit(pods: Iterable[Pod], pool: Pool) -> list[Pod]:
-    """Return the pods that no type of the pool takes. Many pods select another pool, so each selector is tried once."""
-    selects_others: dict[bytes, bool] = {}
-    unfit = []
-    for pod in pods:
-        spec = pod.spec
-        selector = msgspec.json.encode((spec.node_selector, spec.affinity and spec.affinity.node_affinity))
-        if selector not in selects_others:
-            without_requests = PodSpec(
-                node_selector=spec.node_selector, affinity=spec.affinity, tolerations=spec.tolerations
-            )
-            selects_others[selector] = bool(problem_of(msgspec.structs.replace(pod, spec=without_requests), pool))
-        if selects_others[selector] or problem_of(pod, pool):
-            unfit.append(pod)
-    return unfit
+def _price(machine: MachineType) -> float:
+    return max(offer.price for offer in machine.offers)

@@ -18,7 +18,7 @@ from stowplan_autoscaling.spec.errors import some_of
 from stowplan_autoscaling.supply.karpenter.labels import ARCH, INSTANCE_TYPE, OS, ZONE
 from stowplan_autoscaling.supply.karpenter.requirement import Requirement
 from stowplan_autoscaling.supply.karpenter.requirements import Requirements
-from stowplan_autoscaling.supply.pools import ON_DEMAND
+from stowplan_autoscaling.supply.pools import ON_DEMAND, Pool
 from stowplan_autoscaling.text.terms import Term
 
 from .instance_types import InstanceTypes, NodeClass, unknown_type
@@ -28,7 +28,7 @@ ZONE_ID: Final = "topology.k8s.aws/zone-id"
 _DEFAULT_ZONES: Final = ("zone-a", "zone-b", "zone-c")
 _OPTIONAL: Final = ("-gpu-count", "-gpu-name", "-gpu-manufacturer", "-local-nvme", "-accelerator-")
 """A type without such a label has no such device. If it lacks any other label, its value is just not known."""
-_FAMILIES: Final = ("/instance-family", "/sku-series", MACHINE_FAMILY)
+FAMILY_LABELS: Final = ("/instance-family", "/sku-series", MACHINE_FAMILY)
 _OFFERED_BY_A_BOOK: Final = re.compile(
     r"[cmr]([5-9]|1\d)[a-z-]*\.(\d*x)?large|t(3|3a|4g)\.\w+"
     r"|(e2|n2|n2d)-(highcpu|standard|highmem)-\d+|Standard_[DE]\d+[adps]*_v[3-6]"
@@ -55,6 +55,18 @@ def _is_unknown(key: str, labels: Labels) -> bool:
     return not any(part in key for part in _OPTIONAL)
 
 
+def unchecked_labels(requirements: Sequence[Requirement], pool: Pool, types: InstanceTypes) -> dict[str, str]:
+    """Return the built-in types that a pool is only assumed to allow, each with a required label that is not known."""
+    return {
+        machine.name: requirement.key
+        for machine in pool.types
+        if machine.name in types.inferred
+        for requirement in requirements
+        if requirement.key not in machine.labels and _is_unknown(requirement.key, machine.labels)
+        if requirement.operator != "Exists" or (requirement.gte, requirement.lte) != (None, None)
+    }
+
+
 def is_about_types(key: str, types: InstanceTypes) -> bool:
     """Whether the instance type decides the label."""
     return key in {INSTANCE_TYPE, ARCH, OS} or key.startswith(TYPE_PREFIXES) or key in types.own_label_keys
@@ -66,18 +78,22 @@ def allowed_types(
     node_class: NodeClass,
     warnings: list[str],
     running: Collection[str],
-    before: Sequence[Requirement],
+    before: Sequence[Sequence[Requirement]],
 ) -> tuple[dict[str, Labels], OpenPool | None]:
     """Return the types that meet requirements about types, with their labels. Raises FieldError if there is none.
 
     Without a catalog, built-in types fill in: always where no price is known, so that all prices are of one kind,
     and otherwise only if nothing else is allowed. A catalog of only the types in use says nothing against other types.
-    `running` has the types of the pool's nodes, which were bought under the requirements `before`. The second value
-    is set if the table of rates filled in.
+    `running` has the types of the pool's nodes, and `before` the requirements of each pool whose choice they show.
+    The second value is set if the table of rates filled in.
     """
 
     def allowed(wanted: Sequence[Requirement], names: Iterable[str]) -> list[str]:
         return list(_meeting(wanted, names, types, node_class))
+
+    def allowed_before(names: Iterable[str]) -> list[str]:
+        candidates = list(names)
+        return [name for earlier in before for name in allowed(earlier, candidates)]
 
     known, open_pool = types.names, None
     if not types.catalog.hardware and not types.catalog.complete:
@@ -91,8 +107,11 @@ def allowed_types(
             if cloud in cloud_rates():
                 open_pool = OpenPool(cloud, types, partial(allowed, requirements))
                 own = [name for name in (*running, *_named(requirements)) if name in types]
-                own += types.assume(filter(None, map(generic.inferred, _named(before))))
-                known = open_pool.choose(own, None if before == requirements else partial(allowed, before)) or known
+                for earlier in before:
+                    own += types.assume(filter(None, map(generic.inferred, _named(earlier))))
+                if not running:
+                    own += open_pool.of_other_pools()
+                known = open_pool.choose(own, None if requirements in before else allowed_before) or known
             else:
                 shapes = {_shape(types, name) for name in found}
                 names = types.assume(generic.generic_types(node_class.cloud))
@@ -121,7 +140,7 @@ def _named(requirements: Iterable[Requirement]) -> Iterator[str]:
         for value in () if each.complement else sorted(each.values):
             if each.key == INSTANCE_TYPE or each.key.endswith("/sku-name"):
                 yield value
-            elif each.key.endswith(_FAMILIES):
+            elif each.key.endswith(FAMILY_LABELS):
                 yield from generic.names_in_family(value)
 
 

@@ -22,7 +22,7 @@ from stowplan_autoscaling.loading.typed import typed_object
 from stowplan_autoscaling.prices import PriceBook
 from stowplan_autoscaling.prices.generic import inferred
 from stowplan_autoscaling.spec.errors import some_of
-from stowplan_autoscaling.spec.gaps import Notices
+from stowplan_autoscaling.spec.gaps import Notices, new_gap
 from stowplan_autoscaling.spec.karpenter import BufferSpec, OverlaySpec
 from stowplan_autoscaling.spec.node_pools import InstanceType, ProviderSpec
 from stowplan_autoscaling.spec.recording import Gap
@@ -203,7 +203,8 @@ class _ObjectPools:
         if not self._karpenters and not self._waiting and not deleted:
             return found
         # Importing Karpenter's engine takes time that other simulations need not spend.
-        from .karpenter import KarpenterPools, UnusableError
+        from .karpenter import KarpenterPools, UnlistedError, UnusableError
+        from .unlisted import unlisted_gaps
 
         maker = KarpenterPools(self.spec, types, self._pool_objects, self._flags, self._notices)
         for claim in self._waiting:
@@ -214,7 +215,14 @@ class _ObjectPools:
             is_last_hope = not (found or has_nodes) and manifest is self._karpenters[-1]
             is_needed = is_last_hope or self._pool_objects.before(manifest) is not manifest
             with self._about(manifest, tolerated=() if is_needed else (UnusableError,)):
-                found.append(maker.pool(manifest, self.objects))
+                try:
+                    found.append(maker.pool(manifest, self.objects))
+                except UnlistedError:
+                    if is_last_hope or not is_needed:
+                        raise
+                    reason = f"{manifest.described} now allows none of the built-in instance types"
+                    self._notices.gap(new_gap("type-not-known", reason, bears_on="Always"))
+        self._notices.gap(*unlisted_gaps(maker.unlisted, found, self.objects))
         written = {pool.name for pool in self.spec.node_pools}
         for manifest in deleted:
             drained: set[str] = set()

@@ -74,11 +74,6 @@ def _expressions(pod: Pod) -> list[NodeSelectorRequirement]:
     return [] if nodes is None else [each for term in nodes.node_selector_terms for each in term.match_expressions]
 
 
-def selected_labels(pod: Pod) -> set[str]:
-    """Return the label keys in a pod's node selector and required node affinity."""
-    return {*(pod.spec.node_selector or ()), *(expression.key for expression in _expressions(pod))}
-
-
 def wants_windows(pod: Pod) -> bool:
     """Whether it selects Windows nodes, or tolerates their usual taint."""
     values = [value for key, value in (pod.spec.node_selector or {}).items() if key.endswith(OS_LABEL)]

@@ -161,7 +161,7 @@ class Shelf:
             Offering(
                 offer.zone,
                 offer.capacity_type,
-                pool.assumed_prices.get((machine.name, offer), offer.price),
+                pool.weighted(machine, pool.assumed_prices.get((machine.name, offer), offer.price)),
                 available=(pool.name, machine.name, offer) not in self._until
                 and not self.is_used_up(machine.name, offer),
             )

@@ -52,5 +52,7 @@ def may_share_nodes(placement: Placement, one: str, other: str) -> bool:
 def _smallest_memory(placement: Placement, workload: str, request: float) -> float:
     """Return the bytes of the smallest node that takes a workload's pod, or else of such a type. 0: there is none."""
     sizes = [placement.allocatable[node] for node in placement.nodes_for(workload)]
-    sizes = sizes or [amounts_of(machine.allocatable) for pool in placement.pools(workload) for machine in pool.types]
+    if not sizes:
+        machines = (machine for pool in placement.pools(workload) for machine in pool.preferred_types)
+        sizes = [amounts_of(machine.allocatable) for machine in machines]
     return min((float(size[MEMORY]) for size in sizes if size[MEMORY] >= request), default=0.0)
