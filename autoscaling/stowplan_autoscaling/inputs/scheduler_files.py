@@ -53,9 +53,11 @@ def without_talos(documents: list[tuple[str, Any]], source: str) -> list[tuple[s
     talos = read_talos([value for _, value in documents], source)
     if talos is None:
         return documents
-    if not talos.objects and talos.default is None:
+    if talos.objects:
+        return [(source, value) for value in talos.objects]
+    if talos.default is None:
         raise InputError(source, "", "", NO_CONFIGURATION)
-    return [(source, value) for value in talos.objects or [talos.default]]
+    return [(source, talos.default)]
 
 
 def find_configurations(value: Any, place: str) -> Iterator[tuple[str, dict[str, Any]]]:
