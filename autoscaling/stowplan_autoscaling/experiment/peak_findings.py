@@ -44,8 +44,8 @@ class PeakFindings:
     harms: list[PeakHarm] = field(default_factory=list)
     milder_gaps: dict[str, list[Gap]] = field(default_factory=dict)
     """The gaps of the window whose place one of `gaps` takes."""
-    open_checks: dict[str, list[CheckReport]] = field(default_factory=dict)
-    """The checks that only the load of a peak needs, and that could not run."""
+    records: dict[str, list[CheckReport]] = field(default_factory=dict)
+    """How the check of the peak ended, and the checks that only its load needs."""
     replayed: dict[str, list[ReplayedPeak]] = field(default_factory=dict)
     effective: set[str] = field(default_factory=set)
     coverage: dict[str, PeakCoverage] = field(default_factory=dict)
@@ -60,7 +60,7 @@ class PeakFindings:
         _extend(self.harms, other.harms)
         _extend_each(self.causes, other.causes)
         _extend_each(self.milder_gaps, other.milder_gaps)
-        _extend_each(self.open_checks, other.open_checks)
+        _extend_each(self.records, other.records)
         _extend_each(self.replayed, other.replayed)
         for name, gaps in other.gaps.items():
             known = {(gap.code, gap.workloads) for gap in self.gaps.setdefault(name, [])}
@@ -82,7 +82,7 @@ class PeakFindings:
 
     def with_checks(self, review: Review) -> Review:
         """Return a review with the checks that fail at a peak, in place of the same ones of the window."""
-        for name, checks in self.open_checks.items():
+        for name, checks in self.records.items():
             review = review.with_checks(name, *checks)
         failed = {(check.candidate, check.workload, check.check) for check in self.checks}
         others = [check for check in review.findings if (check.candidate, check.workload, check.check) not in failed]

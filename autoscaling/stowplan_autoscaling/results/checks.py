@@ -14,6 +14,8 @@ class CheckReport(ReportPart, frozen=True, kw_only=True):
 
     name: CheckName
     result: Literal["ran", "harm", "not-run"] = "ran"
+    subject: str = ""
+    """The workload or node group, if the record is about only one."""
     reason: str = ""
     is_caution: bool = False
     """Whether its absence makes the answer a Caution. What makes a change not evaluated is a gap too."""

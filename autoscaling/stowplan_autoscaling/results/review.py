@@ -184,7 +184,7 @@ class Review(ReportPart, frozen=True, kw_only=True):
     rebuilt: tuple[RebuiltComparison, ...] = ()
     """The candidates with a change that may act only once pods or nodes are replaced."""
     checks: dict[str, tuple[CheckReport, ...]] = msgspec.field(default_factory=dict)
-    """By candidate, the checks of which no other field says whether they ran."""
+    """By candidate, the records that the stages have written of their checks."""
 
     def with_checks(self, candidate: str, *checks: CheckReport) -> Review:
         """Return the review with the record of further checks."""

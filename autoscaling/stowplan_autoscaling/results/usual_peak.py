@@ -7,8 +7,6 @@ from typing import Final, Literal
 
 from .report import ReportPart
 
-SHORT_HISTORY: Final = "history"
-"""The `check` of the ruling on a change that leaves less room, and was judged on under a week of history."""
 _WEEKDAYS: Final = ("Monday", "Tuesday", "Wednesday", "Thursday", "Friday", "Saturday", "Sunday")
 
 

@@ -12,6 +12,7 @@ from stowplan_autoscaling.experiment.peak.levels import read_levels
 from stowplan_autoscaling.experiment.peak.running import PeakRunner, PeakStoppedError
 from stowplan_autoscaling.experiment.peak_findings import PeakFindings
 from stowplan_autoscaling.experiment.storage.directory import claimed
+from stowplan_autoscaling.results.checks import CheckReport
 from stowplan_autoscaling.results.usual_peak import PeakCoverage
 
 if TYPE_CHECKING:
@@ -28,8 +29,11 @@ def week_findings(plan: Plan) -> PeakFindings:
 
 def left_out(plan: Plan) -> PeakFindings:
     """Return the record of a plan whose input has no days before its window."""
-    names = (name for name in plan.loaded if name != plan.baseline)
-    return PeakFindings(coverage=dict.fromkeys(names, PeakCoverage(not_run="left-out")))
+    names = [name for name in plan.loaded if name != plan.baseline]
+    record = CheckReport(name="peak", result="not-run", reason="no other days were read")
+    return PeakFindings(
+        coverage=dict.fromkeys(names, PeakCoverage(not_run="left-out")), records={name: [record] for name in names}
+    )
 
 
 def peak_findings(inquiry: Inquiry) -> PeakFindings:

@@ -36,6 +36,8 @@ def answer_from(proposed: ProposedChange, review: Review) -> ComparisonReport:
     elif unread is not None:
         reason = "only the manifests were compared, because no cluster was read"
         review = review.with_checks(PROPOSED, CheckReport(name="cluster", result="not-run", reason=reason))
+    elif review.stage == "static":
+        review = review.with_checks(PROPOSED, CheckReport(name="cluster"))
     if proposed.base_warning and review.stage == "static":
         warnings.append(proposed.base_warning)
     report = without_runs(review, gaps, proposed.warnings, name=WRITTEN_NAME, baseline=CURRENT, candidate=PROPOSED)

@@ -6,6 +6,7 @@ from copy import deepcopy
 import numpy as np
 import pytest
 
+from stowplan_autoscaling.experiment.aggregation import assembling
 from stowplan_autoscaling.experiment.checks import rollout
 from stowplan_autoscaling.experiment.comparison import read_comparison
 from stowplan_autoscaling.fitting.history import History, Series, Signal
@@ -18,6 +19,7 @@ from stowplan_operator.prometheus import PrometheusError
 from support.drill_clusters import Cluster
 from support.eks_dump import stored, workload
 from support.priced_clusters import grouped, invoke, plan
+from support.weeks import TwoWeeks
 
 GATE = "--fail-on=harm,not-evaluated"
 STATUS = "configmaps/cluster-autoscaler-status"
@@ -171,3 +173,31 @@ def test_usage_is_missing_if_over_a_fifth_of_the_ready_pods_report_none(
     assert [gap["workloads"] for gap in out.recording.get("gaps", [])] == (
         [["StatefulSet shop/db"]] if is_missing else []
     )
+
+
+@pytest.mark.parametrize(("replicas", "is_cut"), [(2, True), (4, False)])
+def test_a_short_history_is_not_recorded_as_a_check_of_the_peak(tmp_path, replicas, is_cut):
+    recording = TwoWeeks(days=3).app("web", 0.2, pods=3).write(tmp_path / "day.stowplan")
+    options = "--snapshot", recording, "--results", tmp_path / "out", "--seeds=1", "--no-report", "-j1", "-ojson"
+    answer = json.loads(invoke("plan", "--quick", *options, f"--set=deploy/web:replicas={replicas}", GATE).stdout)
+    (peak,) = (check for check in answer["candidates"][1]["outcome"]["checks"] if check["name"] == "peak")
+    assert (peak["result"], peak["isCaution"]) == ("not-run", is_cut)
+    assert "only 3 days" in peak["reason"]
+
+
+def test_each_group_without_a_known_maximum_has_its_record(tmp_path):
+    cluster = grouped([("main", 2, 1, 2), ("other", 2, 1, 2)])
+    for group in ("main", "other"):
+        cluster.deployment(group, 1, cpu="1")
+        cluster.of("Deployment")[-1]["spec"]["template"]["spec"]["nodeSelector"] = {
+            "eks.amazonaws.com/nodegroup": group
+        }
+    cluster.items.remove(*cluster.of("ConfigMap"))
+    text = " ".join(plan(tmp_path, cluster, "-q", "--set=deploy/shop/*:replicas=9", GATE).split())
+    assert "node group main may have 3 nodes, and check that node group other may have 3 nodes" in text
+
+
+def test_a_change_of_the_scheduler_does_not_pass_without_the_check_of_its_profile(tmp_path, monkeypatch):
+    cluster, change = Cluster(3).deployment("web", 3), "--set=scheduler:scoring=MostAllocated"
+    monkeypatch.setattr(assembling, "profile_check", lambda _: assembling.CheckReport(name="replay"))
+    assert 'the check "profile" did not run' in plan(tmp_path, cluster, "--quick", change, GATE, code=3)

@@ -34,6 +34,7 @@ from stowplan_autoscaling.experiment.executors.cell import Cell
 from stowplan_autoscaling.experiment.idle_requests import with_idle_requests
 from stowplan_autoscaling.experiment.judging.case import case_of, rescaled
 from stowplan_autoscaling.experiment.judging.judge import Decision, judge
+from stowplan_autoscaling.experiment.judging.needed_checks import edits_scheduler, profile_check
 from stowplan_autoscaling.experiment.judging.outcomes import BILLS, COSTS, FOOTPRINT, with_workloads
 from stowplan_autoscaling.experiment.judging.ranking import Differences, goal_report
 from stowplan_autoscaling.experiment.judging.redundancy import with_comparable_risks
@@ -51,6 +52,7 @@ from stowplan_autoscaling.inputs.keys import Key
 from stowplan_autoscaling.loading.pools.group_objects import added_groups, group_names
 from stowplan_autoscaling.loading.queries.placeholders import placeholders_of
 from stowplan_autoscaling.results.backtest import Backtest
+from stowplan_autoscaling.results.checks import CheckReport
 from stowplan_autoscaling.results.survey import SurveyedNode, read_pool_sizes
 from stowplan_autoscaling.results.undo import read_undo
 from stowplan_autoscaling.spec.candidates import Goal
@@ -107,7 +109,10 @@ def report_of(
     if plan.small_run is not None:
         found = plan.small_run.in_cluster(found)
     found = _aligned(plan, _without_stopped(plan, changed, found))
+    checks_profiles = rehearsals is not None
     rehearsals, control_runs = rehearsals or {}, control_runs or {}
+    has_further_runs = None not in rehearsals.values() and None not in control_runs.values()
+    is_complete = has_further_runs and all(cell in found for cell in plan.cells)
     unknown = UnknownEffects(plan, changed, with_settled_nodes(found))
     costings = costings_of(plan, changed, found, unknown.workloads, rehearsals, control_runs)
     priced = {name for name, costing in costings.items() if costing.basis == "requests"}
@@ -126,6 +131,10 @@ def report_of(
     if review is not None:
         review = with_rollouts(review, plan, changed, without_restarts(plan, costings, found))
         for name, costing in costings.items():
+            if is_complete:
+                review = review.with_checks(name, CheckReport(name="replay"))
+            if costing.releases or (is_complete and checks_profiles and edits_scheduler(review.diff_of(name))):
+                review = review.with_checks(name, profile_check(costing.releases))
             review = review.with_checks(name, *pool_size_checks(plan.loaded[name], costing.evidence))
         review = plan.peak.with_checks(with_release_harms(review, filter(None, rehearsals.values())))
         checked = [*rulings_of(review), *plan.peak.rulings, *_side_effects_of_releases(costings), *checked]
@@ -178,11 +187,10 @@ def report_of(
         if name in costings:
             side = with_cost(plan, side, costings[name], differences.get((name, plan.baseline, "costPerMonth")))
         candidates.append(side)
-    has_further_runs = None not in rehearsals.values() and None not in control_runs.values()
     report = ComparisonReport(
         schema=SCHEMA,
         name=plan.name,
-        is_complete=has_further_runs and all(cell in found for cell in plan.cells),
+        is_complete=is_complete,
         start=format_time(spec.start),
         duration=spec.duration / 1e9,
         seeds=plan.seeds,

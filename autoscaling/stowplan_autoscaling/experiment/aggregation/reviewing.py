@@ -54,14 +54,15 @@ def review_of(plan: Plan, changed: Mapping[str, Changes]) -> Review | None:
     diffs = {name: diff_of(changes.records) for name, changes in changed.items()}
     slowed = tuple(effect for effect in read_deleted_jobs(plan.source) if effect.candidate in changed)
     unapplied = sum(map(count_edits, diffs.values()))
+    checks: dict[str, tuple[CheckReport, ...]] = dict.fromkeys(changed, (CheckReport(name="cluster"),))
     if len(candidates) > 1 or not candidates[0].diff:
-        return Review(diffs=diffs, findings=findings, slowed=slowed, unapplied_edits=unapplied)
+        return Review(diffs=diffs, findings=findings, slowed=slowed, unapplied_edits=unapplied, checks=checks)
     try:
         of_base = msgspec.json.decode(candidates[0].diff, type=tuple[ObjectChange, ...])
     except msgspec.DecodeError as error:
         raise InputError(plan.source, f"candidate {candidates[0].candidate}", "diff", str(error)) from None
     diff = with_workloads(of_base, diffs[candidates[0].candidate])
-    return Review(diff=diff, findings=findings, slowed=slowed, unapplied_edits=unapplied)
+    return Review(diff=diff, findings=findings, slowed=slowed, unapplied_edits=unapplied, checks=checks)
 
 
 def _static_findings(plan: Plan, candidate: LoadedSimulation) -> list[StaticFinding]:

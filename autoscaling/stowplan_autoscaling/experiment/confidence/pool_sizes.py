@@ -37,6 +37,7 @@ def pool_size_checks(loaded: LoadedSimulation, runs: Evidence) -> Iterator[Check
             yield CheckReport(
                 name="pool-size",
                 result="not-run",
+                subject=pool.name,
                 reason=f"node group {pool.name} would grow to {nodes}, and its maximum is not known",
                 remedy=f"check that node group {pool.name} may have {nodes}",
                 is_caution=True,

@@ -18,7 +18,7 @@ from stowplan_autoscaling.experiment.comparison import (
 from stowplan_autoscaling.results.backtest import Backtest
 from stowplan_autoscaling.results.checks import CheckReport
 
-from .needed_checks import checks_of
+from .needed_checks import checks_of, earlier_checks
 from .no_effect import no_effect
 from .side_effects import side_effects_of
 from .stated_cost import earlier_cost_choice, gated_rises, stated_cost
@@ -45,6 +45,10 @@ def upgraded(report: ComparisonReport) -> ComparisonReport:
         for side in report.candidates
     )
     report = replace(report, candidates=candidates)
+    for side in candidates:
+        has_record = side.outcome is not None and bool(side.outcome.checks)
+        if report.review is not None and not has_record and (checks := list(earlier_checks(Subject(report, side)))):
+            report = replace(report, review=report.review.with_checks(side.name, *checks))
     return report if any(side.outcome is not None for side in candidates) else with_outcomes(report)
 
 

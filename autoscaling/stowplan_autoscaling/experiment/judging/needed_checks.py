@@ -2,18 +2,17 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterator
+from collections.abc import Iterable, Iterator
 from typing import Final
-
-from msgspec.structs import replace
 
 from stowplan_autoscaling.results.checks import CheckName, CheckReport
 from stowplan_autoscaling.results.releases import AfterReleases
-from stowplan_autoscaling.results.usual_peak import NoPeakReason
+from stowplan_autoscaling.results.review import ObjectChange
 from stowplan_autoscaling.text.terms import Term
 
 from .subject import Subject
 
+SCHEDULER_KINDS: Final = frozenset({"Scheduler", "SchedulerProfile", "KubeSchedulerConfiguration"})
 _NEEDED_FOR_RUNS: Final[tuple[CheckName, ...]] = ("cluster", "replay", "peak", "rollouts")
 _OF_HARM: Final[dict[str, CheckName]] = {
     "": "replay",
@@ -36,33 +35,44 @@ _OF_GAP: Final[dict[str, CheckName]] = {
     "pool-maximum-unknown": "pool-size",
 }
 """The check that a gap leaves open. Any other gap is one of the replay."""
-_NO_PEAK: Final[dict[NoPeakReason, str]] = {
-    "left-out": "no other days were read",
-    "no-prometheus": "no Prometheus was found",
-    "query-failed": "a query for the other days failed",
-}
 
 
 def checks_of(subject: Subject) -> tuple[CheckReport, ...]:
-    """Return the checks of a change. A needed one of which no stage left a record has not run, and has no reason."""
+    """Return the records of all stages, and one for each gap and each check that found harm.
+
+    A needed check of which no stage left a record has not run, and has no reason.
+    """
     report, candidate = subject.report, subject.candidate.name
     if report.review is None:
         return ()
-    checks = {name: CheckReport(name=name, result="not-run") for name in _NEEDED_FOR_RUNS if subject.has_run}
-    for check in (*_shown_by_results(subject), *reversed(report.review.checks.get(candidate, ()))):
-        checks[check.name] = check
-    for gap in reversed(report.coverage.gaps_of(candidate) if report.coverage else []):
+    records = [*report.review.checks.get(candidate, ()), *_objections(subject)]
+    needed = list(_NEEDED_FOR_RUNS) if subject.has_run else []
+    if subject.has_run and edits_scheduler(report.review.diff_of(candidate)):
+        needed.append("profile")
+    why_skipped = "another check had found harm" if report.rulings_of(candidate, "harm") else ""
+    checks: list[CheckReport] = []
+    for name in dict.fromkeys([*needed, *(record.name for record in records)]):
+        own = [record for record in records if record.name == name]
+        # A check has not simply run if it found harm, or left something open.
+        outcomes = [record for record in own if record.result != "ran"] or own
+        checks += outcomes or [CheckReport(name=name, result="not-run", reason=why_skipped)]
+    # A stage may state the same reason as a record and as a gap.
+    return tuple({(check.name, check.result, check.reason): check for check in checks}.values())
+
+
+def _objections(subject: Subject) -> Iterator[CheckReport]:
+    report, candidate = subject.report, subject.candidate.name
+    for gap in report.coverage.gaps_of(candidate) if report.coverage else ():
         if gap.code != "check-skipped":
             name = _OF_GAP.get(gap.code, "replay")
-            checks[name] = CheckReport(name=name, result="not-run", reason=gap.reason, remedy=gap.remedy)
-    harms = report.rulings_of(candidate, "harm")
-    for harm in harms:
-        name = _OF_HARM.get(harm.check, "cluster")
-        checks[name] = CheckReport(name=name, result="harm")
-    for name, check in checks.items():
-        if harms and is_skipped(check):
-            checks[name] = replace(check, reason="another check had found harm")
-    return tuple(checks.values())
+            yield CheckReport(name=name, result="not-run", reason=gap.reason, remedy=gap.remedy)
+    for harm in report.rulings_of(candidate, "harm"):
+        yield CheckReport(name=_OF_HARM.get(harm.check, "cluster"), result="harm")
+
+
+def edits_scheduler(diff: Iterable[ObjectChange]) -> bool:
+    """Return whether a change edits how a scheduler places pods."""
+    return any(change.kind in SCHEDULER_KINDS and change.bearing == "capacity" for change in diff)
 
 
 def is_skipped(check: CheckReport) -> bool:
@@ -70,24 +80,21 @@ def is_skipped(check: CheckReport) -> bool:
     return check.result == "not-run" and not check.reason
 
 
-def _shown_by_results(subject: Subject) -> Iterator[CheckReport]:
+def earlier_checks(subject: Subject) -> Iterator[CheckReport]:
+    """Yield the checks that a stored result shows to have run, if its release kept no record of them."""
     review, candidate = subject.report.review, subject.candidate
-    if review is not None and review.stage != "diff":
-        yield CheckReport(name="cluster")
-    if not subject.has_run:
+    if review is None or review.stage == "diff" or candidate.is_baseline or candidate.name in review.checks:
         return
-    if subject.report.is_complete:
+    yield CheckReport(name="cluster")
+    if subject.has_run and subject.report.is_complete:
         yield CheckReport(name="replay")
-    if candidate.peak is not None and candidate.peak.not_run is not None:
-        yield CheckReport(name="peak", result="not-run", reason=_NO_PEAK[candidate.peak.not_run])
-    elif candidate.peak is not None:
-        yield CheckReport(name="peak")
-    if candidate.after_releases is not None:
-        yield _of_profile(candidate.after_releases)
+    if subject.has_run and candidate.after_releases is not None:
+        yield profile_check(candidate.after_releases)
 
 
-def _of_profile(effect: AfterReleases) -> CheckReport:
-    if not effect.obstacle:
+def profile_check(effect: AfterReleases | None) -> CheckReport:
+    """Return the record of a profile's rehearsal. Without an `effect`, the replay has shown enough."""
+    if effect is None or not effect.obstacle:
         return CheckReport(name="profile")
     reason = f"the profile is not checked, because {why_unknown(effect)}"
     return CheckReport(name="profile", result="not-run", reason=reason, is_caution=True)

@@ -5,13 +5,12 @@ from __future__ import annotations
 from typing import Final, NamedTuple
 
 from stowplan_autoscaling.results.review import ObjectChange
-from stowplan_autoscaling.results.usual_peak import SHORT_HISTORY
 
+from .needed_checks import SCHEDULER_KINDS
 from .subject import Subject
 
 _OF_NEW_VOLUMES: Final = frozenset({"StorageClass", "CSIStorageCapacity"})
 """The rebuilt cluster keeps all volumes, so it may not exercise these kinds either."""
-_MOVES_PODS: Final = frozenset({"Scheduler", "SchedulerProfile", "KubeSchedulerConfiguration"})
 
 
 class NoEffect(NamedTuple):
@@ -41,8 +40,7 @@ def no_effect(subject: Subject) -> NoEffect | None:
     if not changes or any(map(_replaces_pods, changes)) or not _has_same_runs(subject):
         return None
     is_rehearsed = any(rollout.candidate == candidate.name for rollout in report.review.rehearsed)
-    has_side_effect = any(ruling.check != SHORT_HISTORY for ruling in report.rulings_of(candidate.name, "price"))
-    if is_rehearsed or subject.fixed() or has_side_effect:
+    if is_rehearsed or subject.fixed() or report.rulings_of(candidate.name, "price"):
         return None
     return NoEffect()
 
@@ -55,4 +53,4 @@ def _has_same_runs(subject: Subject) -> bool:
 def _replaces_pods(change: ObjectChange) -> bool:
     """Return whether a change gives a run other pods, or places them elsewhere, which no metric need show."""
     is_of_template = bool(change.workloads) and any(".template." in field.path for field in change.fields)
-    return is_of_template or change.action == "renamed" or change.kind in _MOVES_PODS
+    return is_of_template or change.action == "renamed" or change.kind in SCHEDULER_KINDS

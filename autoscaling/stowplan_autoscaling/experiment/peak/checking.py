@@ -12,12 +12,12 @@ from msgspec.structs import replace
 
 from stowplan_autoscaling.experiment.capacity.cuts import Cuts
 from stowplan_autoscaling.experiment.capacity.scaling import Scaling
-from stowplan_autoscaling.experiment.comparison import Ruling
 from stowplan_autoscaling.experiment.confidence.coverage import changes_of
 from stowplan_autoscaling.experiment.peak_findings import PeakFindings
 from stowplan_autoscaling.inputs.formats.amounts import HOURS_PER_MONTH
+from stowplan_autoscaling.results.checks import CheckReport
 from stowplan_autoscaling.results.notes import Note, note
-from stowplan_autoscaling.results.usual_peak import SHORT_HISTORY, PeakCoverage, UsualPeak, history_length
+from stowplan_autoscaling.results.usual_peak import PeakCoverage, UsualPeak, history_length
 from stowplan_autoscaling.spec.gaps import new_gap
 
 from .choosing import changed_workloads, lower_maximum
@@ -82,6 +82,7 @@ class PeakCheck:
         levels = self._whole_readings.recorded if found.is_of_cluster else self._levels
         for name, cuts in self._cuts.items():
             found.add(self._unreplayed(levels, cuts, is_shared=found.is_of_cluster or cuts.changes.is_cluster_wide))
+            found.records.setdefault(name, []).append(CheckReport(name="peak"))
             most = _unreached_maxima(levels, cuts)
             edits = [record for record in cuts.changes.records if record.bearing == "capacity"]
             if most and all(edit.leaf.path in _MAXIMA and most.keys() >= set(edit.workloads) for edit in edits):
@@ -153,19 +154,14 @@ class PeakCheck:
         found, cause = PeakFindings(), levels.cause if levels.absence else None
         for name in candidates:
             found.coverage[name] = PeakCoverage(not_run=cause)
-            if cause == "left-out" or not (name in suspects or self._cuts[name]):
-                found.notes = list(history_notes(levels))
-            elif cause == "query-failed":
+            needs_history = cause != "left-out" and bool(name in suspects or self._cuts[name])
+            if needs_history and cause == "query-failed":
                 found.gaps[name] = [new_gap("weeks-not-read", levels.absence)]
-            else:
-                title = _not_checked(levels)
-                why = "The change leaves less room for a peak, and it takes seven days of history to see each weekday."
-                found.rulings.append(
-                    Ruling(
-                        candidate=name, kind="price", text=f"leaves less room for a peak, and {title}",
-                        check=SHORT_HISTORY, title=title, why=(why,),
-                    )
-                )  # fmt: skip
+                continue
+            reason = _not_checked(levels)
+            found.records[name] = [CheckReport(name="peak", result="not-run", reason=reason, is_caution=needs_history)]
+            if not needs_history:
+                found.notes = list(history_notes(levels))
         return found
 
     def _unreplayed(self, levels: Levels, cuts: Cuts, *, is_shared: bool) -> PeakFindings:

@@ -79,7 +79,7 @@ class RunReader:
             if is_about_memory(harm) or harm.workload not in killed:
                 found.add(self._harm(harm))
         if report.review is not None and not self._run.workloads:
-            found.open_checks[name] = [own for own in report.review.checks.get(name, ()) if own.name == "pool-size"]
+            found.records[name] = [own for own in report.review.checks.get(name, ()) if own.name == "pool-size"]
         peak = self._lending.peak
         for check in report.review.findings if report.review and not self._run.workloads else ():
             if check.candidate == name and check.check in {"rollout", "rebuilt"}:
