@@ -46,6 +46,8 @@ class PeakFindings:
     """The gaps of the window whose place one of `gaps` takes."""
     records: dict[str, list[CheckReport]] = field(default_factory=dict)
     """How the check of the peak ended, and the checks that only its load needs."""
+    judged_jobs: dict[str, list[str]] = field(default_factory=dict)
+    """The CronJobs that were judged by their earlier runs, so that the window needs no usage of theirs."""
     replayed: dict[str, list[ReplayedPeak]] = field(default_factory=dict)
     effective: set[str] = field(default_factory=set)
     coverage: dict[str, PeakCoverage] = field(default_factory=dict)
@@ -61,6 +63,7 @@ class PeakFindings:
         _extend_each(self.causes, other.causes)
         _extend_each(self.milder_gaps, other.milder_gaps)
         _extend_each(self.records, other.records)
+        _extend_each(self.judged_jobs, other.judged_jobs)
         _extend_each(self.replayed, other.replayed)
         for name, gaps in other.gaps.items():
             known = {(gap.code, gap.workloads) for gap in self.gaps.setdefault(name, [])}

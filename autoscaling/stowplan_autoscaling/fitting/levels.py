@@ -7,9 +7,9 @@ from collections.abc import Callable, Iterator, Sequence
 from dataclasses import replace
 from typing import TYPE_CHECKING, Final, NamedTuple
 
-import msgspec
 import numpy as np
 
+from stowplan_autoscaling.experiment.peak.growth import is_usual_rise
 from stowplan_autoscaling.experiment.peak.levels import (
     CLEARLY_MORE,
     HOUR,
@@ -20,6 +20,7 @@ from stowplan_autoscaling.experiment.peak.levels import (
     packed,
 )
 from stowplan_autoscaling.inputs.keys import Key
+from stowplan_autoscaling.loading.owners import put
 from stowplan_autoscaling.results.usual_peak import NoPeakReason
 
 from .history import Floats, History, Series, Signal, bridged, on_grid
@@ -27,7 +28,7 @@ from .nodes.counts import recorded_cost, recorded_nodes
 from .output import Output
 from .pod_names import with_owners
 from .quality.trust import trimmed
-from .snapshot import Object, Owners, key_of, owner_key
+from .snapshot import Object, Owners, dig, key_of, owner_key
 from .workloads import by_container, recorded_replicas
 
 if TYPE_CHECKING:
@@ -36,6 +37,7 @@ if TYPE_CHECKING:
 _START_OF_RELEASE: Final = 3 * STEP
 """For this long, the CPU of a release may be that of starting pods."""
 _LONGEST_ROLLOUT: Final = HOUR
+_WORST_CONTAINERS: Final = ("usage", "worstPod", "containers")
 
 
 class Weeks(NamedTuple):
@@ -46,27 +48,39 @@ class Weeks(NamedTuple):
     cause: NoPeakReason = "left-out"
 
 
-def levels_file(
+def levels_of(
     objects: Sequence[Object], window: History | None, weeks: Weeks, snapshot: Callable[[], LoadedSimulation]
-) -> bytes:
-    """Return the contents of LEVELS_FILE. Raises InputError."""
+) -> Levels:
+    """Return what LEVELS_FILE holds. Raises InputError."""
     if window is None:
-        return msgspec.msgpack.encode(Levels(window_start=0, window_end=0, absence=weeks.absence, cause=weeks.cause))
+        return Levels(window_start=0, window_end=0, absence=weeks.absence, cause=weeks.cause)
     window = trimmed(window, Output())
     levels = Levels(window_start=window.start, window_end=window.end, absence=weeks.absence, cause=weeks.cause)
     if weeks.series is not None:
         series = replace(with_owners(objects, weeks.series), namespaces=window.namespaces)
-        levels.workloads = _workload_levels(objects, series, levels.times + STEP)
+        levels.workloads = workload_levels(objects, series, levels.times + STEP)
         for requests in series.of(Signal.ONE_OFF_REQUESTS):
             # kube-state-metrics writes nvidia.com/gpu as nvidia_com_gpu.
             resource = requests.label("resource").replace("_com_", ".com/")
             of_namespace = levels.job_requests.setdefault(requests.label("namespace"), {})
             of_namespace[resource] = packed(on_grid([requests], levels.times + STEP))
         levels.week_hourly = _week_hourly(series, window.start, snapshot)
-    return msgspec.msgpack.encode(levels)
+    return levels
 
 
-def _workload_levels(objects: Sequence[Object], weeks: History, ends: Floats) -> dict[str, WorkloadLevels]:
+def without_usual_rises(spec: Object, levels: Levels) -> Object:
+    """Return a fitted spec in which memory does not count as growing where the earlier days rose as high."""
+    demand = []
+    for entry in spec.get("demand", ()):
+        containers = [dict(worst) for worst in dig(entry, *_WORST_CONTAINERS) or ()]
+        for worst in containers:
+            if worst.get("stillGrows") and is_usual_rise(levels, str(Key(**entry["target"])), worst["name"]):
+                del worst["stillGrows"]
+        demand.append(put(entry, _WORST_CONTAINERS, containers) if containers else entry)
+    return spec | {"demand": demand}
+
+
+def workload_levels(objects: Sequence[Object], weeks: History, ends: Floats) -> dict[str, WorkloadLevels]:
     """Return the levels of today's workloads, for the steps that end at the times `ends`."""
     owners, coarse = Owners(objects, weeks), weeks.coarse_times
     coarse_step_of = np.minimum(np.searchsorted(coarse, ends), len(coarse) - 1)

@@ -57,7 +57,7 @@ from .jobs.cron_jobs import cron_job_births, is_simulated, job_tasks
 from .jobs.one_off_pods import OneOffPods, frozen_pods
 from .jobs.pod_runs import pod_runs
 from .kept import Fit, KeptFit
-from .levels import Weeks, levels_file
+from .levels import Weeks, levels_of, without_usual_rises
 from .migration.candidate import CLUSTER_FILE, migrated
 from .nodes.boot import boot_spec
 from .nodes.counts import RecordedNode, nodes_at_start, recorded_cost, recorded_nodes
@@ -281,7 +281,9 @@ def fit(
         with simulation_terms(knows_fields=settings.name != WRITTEN_NAME):
             fitted = kept.get(inputs, fit_history) if kept else fit_history()
     if settings.weeks is not None:
-        survey[LEVELS_FILE] = levels_file(objects, history, settings.weeks, snapshot)
+        levels = levels_of(objects, history, settings.weeks, snapshot)
+        survey[LEVELS_FILE] = msgspec.msgpack.encode(levels)
+        fitted = fitted._replace(spec=without_usual_rises(fitted.spec, levels))
     return survey | _with_question(fitted, change, settings, snapshot)
 
 

@@ -29,7 +29,7 @@ class PeakCoverage(ReportPart, frozen=True, kw_only=True):
     not_run: NoPeakReason | None = None
     """Why the days before the window were not read."""
     hours: int = 0
-    """How many hours of the last two weeks have data."""
+    """How many hours of the last two weeks have data, from the first sample of the newest workload that is cut."""
     replayed: tuple[ReplayedPeak, ...] = ()
     """If the check ran and this is empty, no usual peak has a load that a run can be given and the window lacks."""
     has_harm: bool = False
@@ -63,5 +63,10 @@ class UsualPeak(ReportPart, frozen=True, kw_only=True):
 
 def day_and_time(seconds: int) -> str:
     """Return a Unix time as in "Friday 2026-01-16 at 12:40 UTC", in any locale."""
+    return f"{weekday_and_date(seconds)} at {datetime.fromtimestamp(seconds, UTC):%H:%M} UTC"
+
+
+def weekday_and_date(seconds: int) -> str:
+    """Return the day of a Unix time in UTC, as in "Friday 2026-01-16"."""
     moment = datetime.fromtimestamp(seconds, UTC)
-    return f"{_WEEKDAYS[moment.weekday()]} {moment:%Y-%m-%d} at {moment:%H:%M} UTC"
+    return f"{_WEEKDAYS[moment.weekday()]} {moment:%Y-%m-%d}"

@@ -13,6 +13,7 @@ from typing import Any, Final
 from stowplan_autoscaling.loading.load import LoadedSimulation
 from stowplan_autoscaling.loading.manifests import Manifest
 from stowplan_autoscaling.loading.owners import at, entries, template_of
+from stowplan_autoscaling.results.usual_peak import day_and_time
 from stowplan_autoscaling.text.durations import seconds
 from stowplan_autoscaling.text.terms import Term
 from stowplan_scheduler.quantity import parse_quantity, value
@@ -91,6 +92,7 @@ class Evidence:
         if resource == CPU:
             if self.workload.hpa is not None and (reason := _unsettled(self.use.hpa_change, "its HPA")):
                 yield Hold("recent-change", reason)
+            yield from self._for_busier_days()
             yield from self._for_start(size)
         else:
             yield from self._for_unseen_memory(size, own)
@@ -108,12 +110,18 @@ class Evidence:
                 "failing", "none of its pods is ready, so its usage does not show what it needs. Ask again when one is"
             )
 
+    def _for_busier_days(self) -> Iterator[Hold]:
+        if self.use.busier_at is not None:
+            reason = f"it is usually busier than in the lookback, as on {day_and_time(self.use.busier_at)}"
+            yield Hold("busier-days", f"{reason}. Record with {Term.LOOKBACK} 14d, and ask again")
+
     def _against_hpa(self) -> Iterator[Hold]:
         """Yield the reasons against other settings of its autoscaler. The CPU request and the target act together."""
         workload, main = self.workload, self.workload.today.sizes[0].container
         if workload.hpa is None and not workload.scales_on_queue:
             return
         yield from self._against_any_cut(main)
+        yield from self._for_busier_days()
         if reason := _unsettled(self.use.hpa_change, "its HPA"):
             yield Hold("recent-change", reason)
         if workload.hpa is None:

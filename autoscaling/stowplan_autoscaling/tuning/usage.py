@@ -111,6 +111,8 @@ class WorkloadUse(ReportPart, frozen=True, kw_only=True):
     """The seconds since a kubelet last evicted one of its pods."""
     current_peak_cores: float | None = None
     """The part of `peak_cores` that is evidence for a raise. None: all of it."""
+    busier_at: int | None = None
+    """The Unix time of a usual peak of CPU that the lookback lacks, if a recording shows one."""
 
     def seconds_of(self, container: str) -> float:
         """Return the length of a container's own history."""

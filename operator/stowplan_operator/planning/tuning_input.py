@@ -17,10 +17,12 @@ import msgspec
 from stowplan_autoscaling.experiment import plan_of
 from stowplan_autoscaling.experiment.executors.executor import Silent
 from stowplan_autoscaling.experiment.executors.runner import InProcess
+from stowplan_autoscaling.experiment.peak.levels import TWO_WEEKS
 from stowplan_autoscaling.experiment.storage.directory import claimed
 from stowplan_autoscaling.fitting import write_directory
 from stowplan_autoscaling.fitting.directory import SIMULATION_FILE, claim_directory, write_files
 from stowplan_autoscaling.fitting.kept import KeptFit
+from stowplan_autoscaling.fitting.lookback.earlier_peaks import with_earlier_peaks
 from stowplan_autoscaling.fitting.lookback.reducing import lookback_of, with_evidence_of
 from stowplan_autoscaling.fitting.output import timestamp
 from stowplan_autoscaling.inputs.errors import InputError
@@ -174,7 +176,10 @@ def _read_lookback(day: Prepared, sources: Sources, options: TuningOptions, firs
         usage = with_evidence_of(day.history, usage)
     is_default = options.picks_days and options.lookback == DEFAULT_LOOKBACK and not options.is_window_chosen
     is_chosen = sources.recording is not None or not is_default
-    return msgspec.structs.replace(lookback_of(day.cluster.objects, usage, window), is_chosen=is_chosen)
+    lookback, recording = lookback_of(day.cluster.objects, usage, window), sources.recording
+    if recording is not None and recording.lookback < TWO_WEEKS and (weeks := recording.levels(sources.end)):
+        lookback = with_earlier_peaks(lookback, day.cluster.objects, weeks, first)
+    return msgspec.structs.replace(lookback, is_chosen=is_chosen)
 
 
 def _latest_window(day: Prepared, sources: Sources, folder: str, report: Report) -> Prepared:

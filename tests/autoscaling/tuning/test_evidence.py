@@ -251,3 +251,9 @@ def test_a_kill_of_a_replaced_release_raises_no_limit(inventory):
 @pytest.mark.parametrize(("took", "cpu"), [(39, CUT[0]), (45, 1000)])
 def test_the_wait_for_the_readiness_probe_is_no_part_of_a_start(inventory, took, cpu):
     assert Advised(inventory, "java", pods=[pod(took)]).requests[0] == cpu
+
+
+def test_busier_days_before_the_lookback_hold_back_cpu_and_the_hpa_but_not_memory(inventory):
+    advised = Advised(inventory, "web", workload={"busier_at": START})
+    assert (advised.requests, advised.codes) == ((TODAY[0], CUT[1]), {"cpu": "busier-days"})
+    assert "--lookback 14d" in Advised(inventory, "scaled", workload={"busier_at": START}).workload.holds.hpa.reason

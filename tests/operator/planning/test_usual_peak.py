@@ -9,7 +9,10 @@ import pytest
 
 from stowplan_autoscaling.experiment.peak.running import PeakRun, PeakRunner
 from stowplan_autoscaling.fitting import Signal
-from stowplan_operator.planning import Inputs, Proposal, driver, plan, stages
+from stowplan_autoscaling.fitting.lookback.earlier_peaks import with_earlier_peaks
+from stowplan_autoscaling.tuning.usage import ContainerUse, Lookback, ResourceUse, WorkloadUse
+from stowplan_operator.planning import Inputs, Proposal, driver, plan, prepared, stages
+from stowplan_operator.recording import Recording
 from support.commands import invoke
 from support.prometheus import serving
 from support.recorded_cluster import NAMESPACE, Life, RecordedCluster, container
@@ -340,14 +343,15 @@ def test_a_smaller_pool_must_hold_the_jobs_that_the_window_lacks(at_peak, days, 
     assert gap_codes(at_peak(weeks, f"nodegroup/main:max={most}")) == gaps
 
 
-@pytest.mark.parametrize(("limit", "kinds"), [("4Gi", ["price"]), ("9Gi", [])])
-def test_only_a_cut_is_a_caution_if_no_prometheus_was_found(at_peak, monkeypatch, limit, kinds):
+@pytest.mark.parametrize(("limit", "is_caution"), [("4Gi", True), ("9Gi", False)])
+def test_only_a_cut_is_a_caution_if_no_prometheus_was_found(at_peak, monkeypatch, limit, is_caution):
     connect = Inputs.connect
     monkeypatch.setattr(
         Inputs, "connect", lambda *given: replace(connect(*given), absence="there is none", wants_prometheus=True)
     )
     found = at_peak(limited(), f"deploy/web:memoryLimit={limit}")
-    assert ([ruling.kind for ruling in found.rulings], found.coverage["proposed"].not_run) == (kinds, "no-prometheus")
+    (record,) = found.records["proposed"]
+    assert (record.is_caution, found.coverage["proposed"].not_run) == (is_caution, "no-prometheus")
 
 
 @pytest.mark.parametrize(("is_released", "harms"), [(True, set()), (False, {"StatefulSet shop/db"})])
@@ -440,3 +444,70 @@ def test_a_real_prometheus_and_its_recording_give_the_same_peak(at_peak, tmp_pat
     assert [(series.label("statefulset"), len(series.times)) for series in weeks.of(Signal.REVISIONS)] == [("db", 1)]
     assert harmed(live) == {WEB}
     assert at_peak(recording, "deploy/web:replicas=2") == live
+
+
+@pytest.mark.parametrize(("cut", "days", "cautions"), [("web", 3, [WEB]), ("api", 14, [])])
+def test_history_is_counted_for_the_workload_that_is_cut(at_peak, cut, days, cautions):
+    weeks = TwoWeeks().app("api", 0.2).app("web", 0.2, since=END - 3 * DAY)
+    found = at_peak(weeks, f"deploy/{cut}:cpu=400m")
+    assert [record.subject for record in found.records["proposed"] if record.is_caution] == cautions
+    assert found.coverage["proposed"].hours == 24 * days
+
+
+@pytest.mark.parametrize(("limit", "cautions", "gaps"), [("1600Mi", 0, 1), ("1650Mi", 1, 0), ("2100Mi", 0, 0)])
+def test_a_lower_limit_is_judged_by_the_days_until_growing_memory_reaches_it(at_peak, limit, cautions, gaps):
+    weeks = limited(memory=lambda times: (1500 + 40 * (times - END) / DAY) * MIB)
+    found = at_peak(weeks, f"deploy/web:memoryLimit={limit}")
+    assert (len(found.rulings), len(gap_codes(found))) == (cautions, gaps)
+    assert all("in 4 days, on Friday 2026-01-09" in ruling.title for ruling in found.rulings)
+
+
+@pytest.mark.parametrize(
+    ("days", "extra", "releases", "grows"),
+    [(14, 0, [], False), (3, 0, [], True), (14, 100, [], True), (14, 0, [END - 6 * HOUR], True)],
+)
+def test_a_daily_wave_is_growth_only_if_the_earlier_days_do_not_explain_it(tmp_path, days, extra, releases, grows):
+    def wave(times):
+        return (500 + 50 * np.cos(2 * np.pi * (times - END) / DAY) + extra * (times > END - DAY / 2)) * MIB
+
+    recording = limited(memory=wave, store=TwoWeeks(days=days)).release("web", *releases).write(tmp_path / "a.stowplan")
+    with prepared(Inputs(snapshot=recording), str(tmp_path / "out")):
+        assert ("stillGrows" in (tmp_path / "out/simulation.yaml").read_text()) == grows
+
+
+@pytest.mark.parametrize(
+    ("edit", "code", "said"),
+    [
+        ("memory=3Gi", 0, "No harm found"),
+        ("memory=1Gi", 0, "Caution: CronJob shop/report used 1200Mi"),
+        ("memory=1Gi memoryLimit=1Gi", 3, "Harm: CronJob shop/report would be OOM-killed"),
+        ("memoryLimit=4Gi", 3, "were sampled at up to 1200Mi"),
+        ("cpu=500m", 3, "replay that day"),
+    ],
+)
+@pytest.mark.slow
+def test_a_cron_job_that_did_not_run_in_the_window_is_judged_by_its_earlier_runs(tmp_path, edit, code, said):
+    weeks = TwoWeeks().app("web", 0.2)
+    box = container() | {"resources": {"requests": {"cpu": "1", "memory": "4Gi"}, "limits": {"memory": "8Gi"}}}
+    job = {"spec": {"template": {"spec": {"containers": [box], "restartPolicy": "Never"}}}}
+    meta, spec = {"name": "report", "namespace": NAMESPACE}, {"schedule": "0 10 * * 3", "jobTemplate": job}
+    weeks.cluster.add({"apiVersion": "batch/v1", "kind": "CronJob", "metadata": meta, "spec": spec})
+    weeks.record(Signal.JOB_OWNERS, 1, namespace=NAMESPACE, job_name="r-1", owner_kind="CronJob", owner_name="report")
+    owner = {"namespace": NAMESPACE, "owner_kind": "Job", "owner_name": "r-1", "container": "app"}
+    weeks.record(Signal.LARGEST_MEMORY, on_days([2, 9], 1200 * MIB, np.nan), **owner)
+    options = ["--snapshot", weeks.write(tmp_path / "a.stowplan"), "--results", tmp_path / "out", "--no-report"]
+    options += ["--seeds=1", "-j1", *(f"--set=cronjob/report:{setting}" for setting in edit.split())]
+    result = invoke("plan", "--quick", *options, "--fail-on=harm,not-evaluated", code=code)
+    assert said in " ".join(result.stdout.split())
+
+
+@pytest.mark.parametrize(("days", "mebibytes", "is_busier"), [(range(12), 1500, True), ([9], 300, False)])
+def test_the_lookback_of_tune_gets_the_usual_peaks_of_a_recording(tmp_path, days, mebibytes, is_busier):
+    weeks = TwoWeeks().app("web", on_days(days, 2.0, 0.4), memory=on_days(days, 1500 * MIB, 300 * MIB))
+    series = Recording(weeks.write(tmp_path / "a.stowplan")).levels(END)
+    sunday = ContainerUse(memory=ResourceUse(level=300 * MIB, peak=300 * MIB))
+    lookback = Lookback(
+        seconds=DAY, workloads={WEB: WorkloadUse(seconds=DAY, peak_cores=0.4, containers={"app": sunday})}
+    )
+    use = with_earlier_peaks(lookback, weeks.cluster.objects, series, END - DAY).workloads[WEB]
+    assert (use.containers["app"].memory.level, use.busier_at is not None) == (mebibytes * MIB, is_busier)

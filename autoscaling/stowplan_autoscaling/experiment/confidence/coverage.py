@@ -80,7 +80,7 @@ def coverage_of(
             *_poor_backlogs(change, backtest, plan.first),
             *_frozen(change, plan.first, loaded),
             *_unknown_load(loaded),
-            *_unknown_usage(change, loaded),
+            *_unknown_usage(change, loaded, plan.peak.judged_jobs.get(name, ())),
             *_incomplete_usage(changes[name], plan.first, loaded),
             *(gap for gap in limit_gaps(plan.first, loaded) if gap not in plan.peak.milder_gaps.get(name, ())),
             *job_limit_gaps(change, plan.first, loaded),
@@ -231,7 +231,7 @@ def _unknown_load(loaded: LoadedSimulation) -> Iterator[Gap]:
         )
 
 
-def _unknown_usage(change: Changes, loaded: LoadedSimulation) -> Iterator[Gap]:
+def _unknown_usage(change: Changes, loaded: LoadedSimulation, judged_jobs: Collection[str]) -> Iterator[Gap]:
     """Yield a gap for each resource whose usage the change needs, for workloads of a real cluster that lack it."""
     from stowplan_autoscaling.loading.queries.job_groups import runs_by_group
 
@@ -258,7 +258,7 @@ def _unknown_usage(change: Changes, loaded: LoadedSimulation) -> Iterator[Gap]:
         needed |= change.tightened.get(resource, set())
         # A hand-written Simulation has all the load that it is meant to have.
         needed |= change.reduced.get(resource, set()) if loaded.spec.recording is not None else set()
-        if names := sorted(needed - known[resource] - set(change.stopped)):
+        if names := sorted(needed - known[resource] - {*change.stopped, *judged_jobs}):
             yield new_gap(
                 "usage-unknown",
                 f"no {word} usage was recorded for {some_of(names, 2)}, so {harm} cannot be predicted",

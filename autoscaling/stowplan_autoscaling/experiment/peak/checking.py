@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Callable, Collection, Iterator
+from collections.abc import Callable, Collection, Iterator, Mapping
 from contextlib import AbstractContextManager
 from functools import cached_property
 from typing import TYPE_CHECKING, Final
@@ -20,8 +20,10 @@ from stowplan_autoscaling.results.notes import Note, note
 from stowplan_autoscaling.results.usual_peak import PeakCoverage, UsualPeak, history_length
 from stowplan_autoscaling.spec.gaps import new_gap
 
-from .choosing import changed_workloads, lower_maximum
+from .choosing import changed_workloads, lower_maximum, lower_memory_limits
 from .doubts import Doubt, Readings, with_way_to_accept
+from .earlier_runs import earlier_run_findings, ran_only_earlier
+from .growth import growth_findings
 from .levels import HOUR, STEP, WEEK, Levels, read_levels, unpacked
 from .replaying import Replays
 from .unreplayed import UnreplayedPeaks, single_peak_notes
@@ -53,6 +55,16 @@ def _not_checked(levels: Levels) -> str:
     return f"busier days were not checked, because {reason}"
 
 
+def _records_of(hours: Mapping[str, int]) -> Iterator[CheckReport]:
+    """Yield that the check ran, and a caution for each cut workload whose `hours` of history are under a week."""
+    yield CheckReport(name="peak")
+    for workload in sorted(hours, key=hours.__getitem__):
+        if hours[workload] * HOUR < WEEK:
+            length = history_length(hours[workload])
+            reason = f"busier days were not checked, because {workload} has only {length} of history"
+            yield CheckReport(name="peak", result="not-run", subject=workload, reason=reason, is_caution=True)
+
+
 class PeakCheck:
     """The check of a plan's candidates. `whole` returns the plan in which all namespaces have a load."""
 
@@ -82,13 +94,18 @@ class PeakCheck:
         levels = self._whole_readings.recorded if found.is_of_cluster else self._levels
         for name, cuts in self._cuts.items():
             found.add(self._unreplayed(levels, cuts, is_shared=found.is_of_cluster or cuts.changes.is_cluster_wide))
-            found.records.setdefault(name, []).append(CheckReport(name="peak"))
+            # A workload without any sample has a gap already.
+            sampled = (workload for workload in cuts.workloads if levels.of(workload).cpu or levels.of(workload).memory)
+            hours = {workload: max(levels.hours_of(workload), 1) for workload in sorted(sampled)}
+            if levels.has_week:
+                found.records.setdefault(name, []).extend(_records_of(hours))
             most = _unreached_maxima(levels, cuts)
             edits = [record for record in cuts.changes.records if record.bearing == "capacity"]
             if most and all(edit.leaf.path in _MAXIMA and most.keys() >= set(edit.workloads) for edit in edits):
                 found.effective.add(name)
             found.coverage[name] = replace(
-                found.coverage.get(name, PeakCoverage()), hours=levels.hours, most_replicas=most,
+                found.coverage.get(name, PeakCoverage()), most_replicas=most,
+                hours=min(hours.values(), default=levels.hours),
                 replayed=tuple(found.replayed.get(name, ())), has_harm=not found.without_harm([name]),
             )  # fmt: skip
         found.notes = [replace(own, is_decisive=place < _MOST_NOTES) for place, own in enumerate(found.notes)]
@@ -165,11 +182,16 @@ class PeakCheck:
         return found
 
     def _unreplayed(self, levels: Levels, cuts: Cuts, *, is_shared: bool) -> PeakFindings:
-        """Return the cautions and notes on the peaks that no run of a candidate had."""
+        """Return the findings on the peaks that no run of a candidate had."""
         if levels.with_single_peaks is not levels and cuts:
             levels = levels.with_single_peaks
         found = PeakFindings()
         for workload in changed_workloads(cuts.changes):
+            if ran_only_earlier(levels, cuts, workload):
+                found.add(earlier_run_findings(levels, cuts, workload))
+                continue
+            limits = lower_memory_limits(cuts.today, cuts.after, workload)
+            found.add(growth_findings(levels, cuts.after.loaded.candidate, workload, limits))
             unreplayed = UnreplayedPeaks(levels, cuts.today, cuts.after, workload)
             found.rulings += unreplayed.cautions()
             found.notes += unreplayed.notes()

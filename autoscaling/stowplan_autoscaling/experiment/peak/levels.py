@@ -118,6 +118,12 @@ class Levels(msgspec.Struct, kw_only=True, dict=True):
         """Whether seven days or more have data."""
         return self.hours * HOUR >= WEEK
 
+    def hours_of(self, workload: str) -> int:
+        """Return how many hours have data, from a workload's first sample of usage on."""
+        own = self.of(workload)
+        has_sample = np.any([~np.isnan(unpacked(level)) for level in (own.cpu, *own.memory.values())], axis=0)
+        return round(int((self.has_data & np.logical_or.accumulate(has_sample)).sum()) * STEP / HOUR)
+
     @cached_property
     def _lacks_other_week(self) -> Steps:
         return self.has_data & ~np.roll(self.has_data, WEEK // STEP)

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Collection, Sequence
+from typing import Final
 
 from stowplan_autoscaling.experiment.amounts import counted
 from stowplan_autoscaling.experiment.comparison import ComparisonReport
@@ -15,6 +16,8 @@ from stowplan_autoscaling.text.clauses import sentence
 
 from .predictions import in_words
 from .verdict import is_open
+
+_MOST_REASONS: Final = 3
 
 
 def rests_on(report: ComparisonReport, told: Collection[str] = ()) -> str:
@@ -30,8 +33,10 @@ def rests_on(report: ComparisonReport, told: Collection[str] = ()) -> str:
     for check in checks:
         if check.left_out:
             sentences.append(f"Only {check.checked} of {check.checked + check.left_out:,} rollouts were rehearsed.")
-        elif check.is_caution and check.reason not in told:
-            sentences.append(sentence(check.reason))
+    untold = list(dict.fromkeys(check.reason for check in checks if check.is_caution and check.reason not in told))
+    sentences += map(sentence, untold[:_MOST_REASONS])
+    if len(untold) > _MOST_REASONS:
+        sentences.append(f"-o json lists {counted(len(untold) - _MOST_REASONS, 'more open check')}.")
     return " ".join(filter(None, dict.fromkeys(sentences)))
 
 

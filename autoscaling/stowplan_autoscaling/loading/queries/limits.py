@@ -263,13 +263,17 @@ def _need_gap(incident: Incident, edit: _Edit) -> Gap:
 
 
 def _job_gaps(task: Task, edit: _Edit) -> Iterator[Gap]:
-    name, sampled = str(task.target), max(task.memory or 0, task.peak_memory)
-    if edit.limit < (ample := _unseen_peak(sampled)):
+    sampled = max(task.memory or 0, task.peak_memory)
+    return job_memory_gaps(str(task.target), edit.container, sampled, edit.today, edit.limit)
+
+
+def job_memory_gaps(name: str, container: str, sampled: float, today: float, limit: float) -> Iterator[Gap]:
+    """Yield a gap if the pods of a Job may pass a `limit` between samples. `today` is their present, higher limit."""
+    if limit < (ample := _unseen_peak(sampled)):
         reason = (
-            f"pods of {name} were sampled at up to {_mebibytes(sampled)}, "
-            f"and {edit.container} may pass {_mebibytes(edit.limit)}"
+            f"pods of {name} were sampled at up to {_mebibytes(sampled)}, and {container} may pass {_mebibytes(limit)}"
         )
-        remedy = f"keep the limit at {_mebibytes(min(ample, edit.today))}, or try it on one Job first"
+        remedy = f"keep the limit at {_mebibytes(min(ample, today))}, or try it on one Job first"
         yield new_gap("memory-peak-unknown", reason, remedy=remedy, workloads=[name])
 
 
