@@ -34,6 +34,8 @@ MORE_KINDS: Final[Mapping[str, tuple[str, ...]]] = {
 }
 """Kinds of a simulation beside those of a scheduler, with their versions. All have a namespace."""
 
+RECORDED_SPEC: Final = "stowplan.io/recorded-spec"
+"""An annotation with the JSON of the spec that the snapshot has, on a policy that --base has changed."""
 FROM_BASE: Final = "stowplan.io/from-base"
 """This annotation marks an object that `plan` took from --base, because the snapshot lacks it."""
 

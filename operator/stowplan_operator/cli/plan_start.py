@@ -30,6 +30,7 @@ def run_plan(options: Mapping[str, Any], commands: PrintedCommands) -> int:
     proposal = Proposal(**{field.name: options[field.name] for field in fields(Proposal)})
     question = Question(
         about=lambda: commands.inputs(options),
+        has_snapshot=options["snapshot"] is not None,
         results=options["results"],
         third_party=third_party_plugins(),
         proposal=proposal,

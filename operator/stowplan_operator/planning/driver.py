@@ -47,6 +47,7 @@ def plan(
 
     question = Question(
         about=lambda: inputs,
+        has_snapshot=inputs.snapshot is not None,
         results=results,
         third_party=load_third_party(),
         proposal=proposal or Proposal(),

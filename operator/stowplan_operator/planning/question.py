@@ -48,6 +48,8 @@ class Question:
     only: Sequence[str] = ()
     extenders: Mapping[str, ExtenderFunction] | None = None
     all_rows: bool = False
+    has_snapshot: bool = False
+    """Whether `about` names a saved cluster, against which even a new image is checked."""
     quick: bool = False
     """Whether the checks or the small run are the answer where they decide."""
     replays: bool = True

@@ -43,6 +43,8 @@ def diff(inquiry: Inquiry) -> StageResult | None:
     proposed = inquiry.proposed
     if proposed is None or not proposed.ends_at_diff or inquiry.question.drills is not None:
         return None
+    if inquiry.question.has_snapshot and proposed.may_revert_limits:
+        return None
     return StageResult(write_answer(proposed, proposed.review("diff"), inquiry.results, inquiry.lock), ends=True)
 
 

@@ -34,12 +34,13 @@ from stowplan_autoscaling.results.survey import NAME_FILE
 from stowplan_autoscaling.results.undo import UNDO_FILE
 from stowplan_autoscaling.spec.selection import POD_PREFIX, named
 from stowplan_operator.api.connection import ConnectionSettingsError, NoClusterError
-from stowplan_operator.prometheus.endpoint import PrometheusError
+from stowplan_operator.prometheus.endpoint import PrometheusError, SettingsError
 from stowplan_operator.snapshot import SnapshotError
 from stowplan_scheduler.framework.handle import PluginFactory
 from stowplan_scheduler.plugins.registry import load_third_party
 
 from .proposal.change import Proposal, ProposedChange, UnreadCluster
+from .recorded_use import RecordedUse
 from .recorder import keep_recording
 from .sources import Cluster, Inputs, Report, Sources, silent
 from .without_runs import remove_answer
@@ -164,7 +165,11 @@ class Steps:
 
     @cached_property
     def _cluster(self) -> Cluster:
-        return replace(self._listed, objects=self._proposed.baseline(self._listed.objects))
+        return replace(self._listed, objects=self._proposed.baseline(self._listed.objects, self._recorded_use))
+
+    @cached_property
+    def _recorded_use(self) -> RecordedUse:
+        return RecordedUse(self.sources, self._listed.objects)
 
     @cached_property
     def _change(self) -> Change | None:
@@ -276,8 +281,8 @@ class Steps:
         files[NAME_FILE] = self.sources.cluster_name.encode(errors="replace")
         if (undone := self._proposed.undone) is not None:
             files[UNDO_FILE] = report_bytes(undone)
-        if self._proposed.deleted_jobs:
-            files[DELETED_JOBS_FILE] = msgspec.json.encode(self._proposed.deleted_jobs)
+        if self._proposed.side_effects:
+            files[DELETED_JOBS_FILE] = msgspec.json.encode(self._proposed.side_effects)
         return Prepared(
             source=write_directory(root, files), sources=self.sources, cluster=self._cluster, history=history,
             change=self._change, settings=settings, has_patches=self._proposed.has_patches,
@@ -287,6 +292,8 @@ class Steps:
         """Return the review if the diff or the static checks answer the question."""
         self._report, proposed = report, self._proposed
         knows_cluster = not proposed.ends_at_diff and self._consult_cluster()
+        if proposed.may_revert_limits and self._inputs.snapshot is not None:
+            self._check_releases()
         if not proposed.is_all_in_diff:
             return None
         if proposed.refusals:
@@ -298,6 +305,13 @@ class Steps:
             return proposed.review("diff")
         findings = self._static_findings()
         return None if findings is None else proposed.review("static", findings)
+
+    def _check_releases(self) -> None:
+        """Check the new images against the snapshot. A release must not depend on that, so it passes if that fails."""
+        try:
+            self._proposed.check_releases(self._listed.objects, self._recorded_use)
+        except (ConnectionSettingsError, InputError, PrometheusError, SettingsError) as error:
+            self._proposed.warnings.append(f"the memory limits of the new images were not checked: {error}")
 
     def _consult_cluster(self) -> bool:
         """Relate the change to the cluster, and return whether there is one. The diff can answer without it."""

@@ -38,8 +38,7 @@ def answer_from(proposed: ProposedChange, review: Review) -> ComparisonReport:
         review = review.with_checks(PROPOSED, CheckReport(name="cluster", result="not-run", reason=reason))
     elif review.stage == "static":
         review = review.with_checks(PROPOSED, CheckReport(name="cluster"))
-    if proposed.base_warning and review.stage == "static":
-        warnings.append(proposed.base_warning)
+        warnings += proposed.base_warnings
     report = without_runs(review, gaps, proposed.warnings, name=WRITTEN_NAME, baseline=CURRENT, candidate=PROPOSED)
     notes = tuple(note("input-warning", warning, is_decisive=True) for warning in warnings)
     return concluded(replace(report, notes=notes, rollouts=proposed.rollouts))

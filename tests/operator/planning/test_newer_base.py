@@ -1,4 +1,6 @@
-"""Objects that were merged into the base after the snapshot exist with and without the change."""
+"""What the base has and the snapshot lacks counts, since the next sync applies it too."""
+
+import json
 
 import pytest
 
@@ -6,8 +8,10 @@ from stowplan_autoscaling.edits.fields import with_field
 from stowplan_autoscaling.experiment import plan_of
 from stowplan_autoscaling.experiment.checks.static import static_findings
 from stowplan_autoscaling.loading.demand.timeline import as_recorded
-from stowplan_operator.planning import prepared
-from support.pull_requests import CLASS, workload
+from stowplan_operator.planning import Inputs, Proposal, prepared
+from support.commands import invoke
+from support.pull_requests import CLASS, HPA, workload
+from support.weeks import MIB, TwoWeeks, on_weekdays
 
 
 def policy(kind, name="web", namespace="default", **spec):
@@ -64,3 +68,135 @@ def test_a_budget_that_was_renamed_since_does_not_overlap_with_itself(write):
 def test_the_change_can_edit_or_delete_a_newer_object(write, new, least):
     _, after = sides(write([WEB], [WEB, budget()], [WEB, *new]))
     assert [found.value["spec"]["minAvailable"] for found in after.of("PodDisruptionBudget")] == least
+
+
+def quota(cores, **more):
+    return policy("ResourceQuota", hard={"requests.cpu": str(cores)}, **more)
+
+
+def api(replicas=1, **more):
+    return workload("api", replicas=replicas, **more)
+
+
+def sized(value, **resources):
+    return with_field(value, ("spec", "template", "spec", "containers", 0, "resources"), resources)
+
+
+def scaler(least=1, most=9, target=50, name="web"):
+    metric = {"name": "cpu", "target": {"type": "Utilization", "averageUtilization": target}}
+    spec = {"minReplicas": least, "maxReplicas": most, "metrics": [{"type": "Resource", "resource": metric}]}
+    spec["scaleTargetRef"] = HPA["spec"]["scaleTargetRef"] | {"name": name}
+    return HPA | {"metadata": {"name": name}, "spec": spec}
+
+
+def base_notes(side):
+    return [line for line in side.spec.recording.notes if "--base" in line]
+
+
+@pytest.mark.parametrize(
+    ("cluster", "merged", "is_refused"),
+    [
+        pytest.param([quota(3)], [quota(8)], False, id="a higher quota"),
+        pytest.param([quota(8)], [quota(3)], True, id="a lower quota"),
+        pytest.param([quota(6), api()], [quota(6), api(3)], True, id="more replicas of a neighbour"),
+        pytest.param([quota(6), api()], [api(2)], False, id="which still fit"),
+        pytest.param([quota(6), api()], [api(cpu="3")], True, id="larger pods"),
+        pytest.param([quota(6)], [sized(api(), limits={"cpu": "3"})], True, id="a new neighbour with only a limit"),
+        pytest.param([quota(6), api(), scaler(name="api")], [api(), scaler(3, name="api")], True, id="its minimum"),
+    ],
+)
+def test_growth_is_checked_against_the_quota_as_the_next_sync_leaves_it(write, cluster, merged, is_refused):
+    before, after = sides(write([WEB, *cluster], [WEB, *merged], [workload(replicas=4), *merged]))
+    assert [found.workload for found in static_findings(before, after)] == ["Deployment default/web"] * is_refused
+    assert len(base_notes(before)) == 1
+    (recorded,) = as_recorded(before).of("ResourceQuota")
+    assert (recorded.value["spec"], recorded.value["metadata"]["annotations"]) == (cluster[0]["spec"], {})
+
+
+STORED_RANGE = policy(
+    "LimitRange", limits=[RANGE["spec"]["limits"][0] | {"default": {"cpu": "2"}, "defaultRequest": {"cpu": "2"}}]
+)
+KUSTOMIZATION = {
+    "apiVersion": "kustomize.config.k8s.io/v1beta1",
+    "kind": "Kustomization",
+    "replicas": [{"name": "api"}],
+}
+
+
+@pytest.mark.parametrize(
+    ("cluster", "base"),
+    [
+        pytest.param([quota(8, namespace="other")], [quota(1, namespace="other")], id="another namespace"),
+        pytest.param([QUOTA, api()], [quota("4000m"), api(cpu="1000m")], id="another spelling"),
+        pytest.param([STORED_RANGE], [RANGE], id="the server's defaults"),
+        pytest.param([QUOTA, api(), scaler(name="api")], [api(5)], id="an HPA"),
+        pytest.param([QUOTA, api(0)], [api(5)], id="scaled to zero"),
+        pytest.param([QUOTA, api()], [api(5, image="${IMAGE}"), quota("${CORES}")], id="variables"),
+        pytest.param([QUOTA, api()], [api(5), api(6), quota(1), quota(2)], id="several versions"),
+        pytest.param([QUOTA, api()], [api(5), KUSTOMIZATION], id="an overlay that is not rendered"),
+        pytest.param([QUOTA, api()], [workload("renamed", replicas=1)], id="a rename"),
+        pytest.param([quota(4, scopes=["Terminating"]), api()], [api(5)], id="another scope"),
+    ],
+)
+def test_other_differences_leave_the_runs_as_they_are(write, cluster, base):
+    def digests(others):
+        found = sides(write([WEB, *cluster], [WEB, *others], [workload(replicas=3), *others]))
+        return [(side.digest, base_notes(side)) for side in found]
+
+    assert digests(base) == digests([])
+
+
+def test_the_sizes_that_git_has_for_a_workload_and_its_autoscaler_are_part_of_the_change(write):
+    merged = sized(workload(replicas=7, sidecar=True), requests={"cpu": "2"}, limits={"memory": "1Gi"})
+    before, after = sides(write([WEB, scaler()], [merged, scaler(2, 9, 70)], [merged, scaler(2, 5, 70)]))
+    today, changed = ({found.kind: found for found in side.written} for side in (before, after))
+    old, new, hpa = today["Deployment"], changed["Deployment"], changed[HPA["kind"]]
+    assert old.value["spec"]["template"] == WEB["spec"]["template"]
+    assert (new.value["spec"]["template"], new.value["spec"]["replicas"]) == (merged["spec"]["template"], 2)
+    assert hpa.value["spec"] == scaler(2, 5, 70)["spec"]
+    assert "cpu request of app 1 -> 2, memory limit of app unset -> 1Gi" in base_notes(before)[0]
+
+
+@pytest.mark.parametrize(("cores", "checks"), [(8, []), ("1500m", ["admission"])])
+def test_a_quota_that_the_change_edits_is_compared_with_the_hot_fix_in_the_cluster(write, cores, checks):
+    before, after = sides(write([WEB, quota(8)], [WEB, quota(1)], [WEB, quota(cores)]))
+    assert ([found.check for found in static_findings(before, after)], base_notes(before)) == (checks, [])
+
+
+def commit(folder, weeks, old, new):
+    """Write a recording, and two versions of its web with other fields of its container. Git has four replicas."""
+    live = next(value for value in weeks.cluster.objects if value["kind"] == "Deployment")
+    manifest = {key: live[key] for key in ("apiVersion", "kind", "spec")} | {"metadata": {"name": "web"}}
+    for name, fields in (("old.json", old), ("new.json", new)):
+        value = json.loads(json.dumps(manifest))
+        value["spec"]["template"]["spec"]["containers"][0] |= fields
+        value["spec"]["replicas"] = 4
+        (folder / name).write_text(json.dumps(value))
+    return weeks.write(folder / "day.stowplan"), str(folder / "old.json"), str(folder / "new.json")
+
+
+@pytest.mark.parametrize(("recorded", "counts"), [(2, True), (on_weekdays(4, 2), False)])
+def test_the_replicas_of_git_do_not_count_if_the_history_reached_them(tmp_path, recorded, counts):
+    weeks = TwoWeeks().app("web", 0.2, replicas=recorded)
+    recording, old, new = commit(tmp_path, weeks, {}, {"resources": {"requests": {"cpu": "1"}}})
+    _, after = sides((Inputs(snapshot=recording), str(tmp_path / "out"), Proposal(files=[new], base=[old])))
+    assert after.of("Deployment")[0].value["spec"]["replicas"] == (4 if counts else 2)
+
+
+@pytest.mark.parametrize(
+    ("limit", "is_readable", "said"),
+    [
+        ("1Gi", True, "Caution: the next sync would lower the memory limit of Deployment shop/web from 2Gi to 1Gi"),
+        ("1600Mi", True, "No harm found"),
+        ("2048Mi", True, "No harm found"),
+        ("1Gi", False, "No harm found"),
+    ],
+)
+def test_a_new_image_is_a_caution_if_it_sets_a_limit_back_below_the_usage(tmp_path, limit, is_readable, said):
+    weeks = TwoWeeks().app("web", 0.2, memory=on_weekdays(1500 * MIB, 300 * MIB), limits={"memory": "2Gi"})
+    in_git = {"resources": {"limits": {"memory": limit}}}
+    recording, old, new = commit(tmp_path, weeks, in_git, in_git | {"image": "web:2"})
+    if not is_readable:
+        (tmp_path / "day.stowplan").write_text("{")
+    options = "--snapshot", recording, "--results", tmp_path / "out", "--no-report", "--fail-on=harm,not-evaluated"
+    assert " ".join(invoke("plan", "--base", old, "-f", new, *options).stdout.split()).startswith(said)

@@ -81,7 +81,7 @@ class NamespaceUsage:
                 usage, _ = self._held[key]
                 counts[usage, False] -= 1
                 counts[usage, True] = counts.get((usage, True), 0) + 1
-        total: Amounts = {}
+        total = parse_amounts(quota.unsynced.used)
         for (usage, has_ended_), count in counts.items():
             if count and all(map(usage.matches, quota.spec.requirements)):
                 add(total, dict(ENDED if has_ended_ else usage.amounts), count)

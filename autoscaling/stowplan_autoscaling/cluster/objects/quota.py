@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from typing import Final
 
+import msgspec
 from msgspec.structs import replace
 
 from stowplan_scheduler.objects import ObjectMeta, ResourceMap
@@ -11,6 +12,8 @@ from stowplan_scheduler.objects.meta import ApiStruct
 
 CONTAINER: Final = "Container"
 POD: Final = "Pod"
+UNSYNCED: Final = "stowplan.io/unsynced"
+"""An annotation of a quota, with the JSON of `Unsynced`."""
 
 TERMINATING: Final = "Terminating"
 NOT_TERMINATING: Final = "NotTerminating"
@@ -55,6 +58,13 @@ class ResourceQuotaStatus(ApiStruct, frozen=True, kw_only=True):
     used: ResourceMap | None = None
 
 
+class Unsynced(ApiStruct, frozen=True, kw_only=True):
+    """What Git adds to some `workloads` of a quota beyond the snapshot. It counts as used, and has no pods."""
+
+    used: ResourceMap = {}
+    workloads: tuple[str, ...] = ()
+
+
 class ResourceQuota(ApiStruct, frozen=True, kw_only=True):
     """A quota of a namespace. `created`: nanoseconds since 1970."""
 
@@ -63,6 +73,12 @@ class ResourceQuota(ApiStruct, frozen=True, kw_only=True):
     status: ResourceQuotaStatus = ResourceQuotaStatus()
     version: int = 0
     created: int = 0
+
+    @property
+    def unsynced(self) -> Unsynced:
+        """What `plan --base` has noted as used."""
+        text = self.metadata.annotations.get(UNSYNCED)
+        return msgspec.json.decode(text, type=Unsynced) if text else Unsynced()
 
 
 class LimitRangeItem(ApiStruct, frozen=True, kw_only=True):

@@ -20,6 +20,7 @@ from stowplan_autoscaling.loading.changed_fields import is_lower, rolls_out
 from stowplan_autoscaling.loading.dumps.rebuilding import replicas_of
 from stowplan_autoscaling.loading.owners import at, template_of
 from stowplan_autoscaling.loading.queries.placeholders import placeholders_of
+from stowplan_autoscaling.loading.typed import typed_object
 from stowplan_autoscaling.loading.workloads.pool_use import pod_of, problem_of
 from stowplan_autoscaling.results.findings.causes.constraint import Constraint, Surge
 from stowplan_autoscaling.results.review import (
@@ -262,6 +263,9 @@ def _affected(after: Releases, changed: Sequence[str], scopes: Collection[str]) 
     with_quota = {quota.namespace for quota in after.loaded.of("ResourceQuota")}
     namespaces = {after.workloads[name].namespace for name in edited} & with_quota
     namespaces.update(scopes)
+    # The next rollout of these has other replicas or sizes than the snapshot's.
+    quotas = map(typed_object, after.loaded.of("ResourceQuota"))
+    unsynced = {name for quota in quotas for name in quota.unsynced.workloads} if edited else set()
 
     def risk(workload: Manifest) -> tuple[bool, bool, bool, int]:
         requests = pod_requests(pod_of({}, template_of(workload)["spec"]), use_status=False, pod_level=True)
@@ -272,7 +276,7 @@ def _affected(after: Releases, changed: Sequence[str], scopes: Collection[str]) 
         workload
         for name, workload in after.workloads.items()
         if name in edited or workload.namespace in namespaces or ("" in scopes and _surges(workload))
-        if after.peaks.get(name) != 0
+        if after.peaks.get(name) != 0 and name not in unsynced
         if workload.namespace in with_quota or not _gets_a_new_node(workload, after.loaded)
     ]
     return [workload.described for workload in sorted(affected, key=risk, reverse=True)]

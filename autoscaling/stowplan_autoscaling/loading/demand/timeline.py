@@ -2,7 +2,8 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterator, Mapping, Sequence
+import json
+from collections.abc import Iterable, Iterator, Mapping, Sequence
 from dataclasses import dataclass, field, replace
 from functools import cached_property
 from hashlib import sha256
@@ -16,8 +17,8 @@ from stowplan_autoscaling.inputs.errors import FieldError, InputError, shown
 from stowplan_autoscaling.inputs.keys import Key
 from stowplan_autoscaling.keda.objects import PAUSE, PAUSE_REPLICAS, is_set
 from stowplan_autoscaling.loading.dumps.rebuilding import replicas_of
-from stowplan_autoscaling.loading.manifests import Files, Manifest
-from stowplan_autoscaling.loading.owners import RECORDED_POD, at, target_of, template_of
+from stowplan_autoscaling.loading.manifests import RECORDED_SPEC, Files, Manifest
+from stowplan_autoscaling.loading.owners import RECORDED_POD, at, put, target_of, template_of
 from stowplan_autoscaling.loading.typed import typed_object
 from stowplan_autoscaling.loading.workloads.autoscalers import autoscaler_of
 from stowplan_autoscaling.spec.errors import near
@@ -249,7 +250,17 @@ def as_recorded(loaded: LoadedSimulation) -> LoadedSimulation:
     first = {each.described: each for time, each in edits if time <= 0}
     return replace(
         loaded,
-        objects=tuple(first.get(each.described, each) for each in loaded.objects if not each.is_from_base),
+        objects=tuple(first.get(each.described, each) for each in _without_base(loaded.objects)),
         timeline=replace(loaded.timeline, edits=tuple(each for each in edits if each[0] > 0), plays_edits=True),
         digest=sha256(f"{loaded.digest} as recorded".encode()).hexdigest(),
     )
+
+
+def _without_base(objects: Iterable[Manifest]) -> Iterator[Manifest]:
+    """Yield the objects as the snapshot has them, without what was taken from --base."""
+    for manifest in objects:
+        if not manifest.is_from_base:
+            yield manifest
+        elif spec := at(manifest.value, "metadata", "annotations").get(RECORDED_SPEC):
+            unmarked = put(manifest.value, ("metadata", "annotations"), {})
+            yield replace(manifest, value=unmarked | {"spec": json.loads(spec)})

@@ -41,6 +41,7 @@ from .manifest_files import Files, read_side
 from .mistakes import refuse_mistakes
 from .namespaces import Namespaces, set_namespace
 from .renames import under_old_names
+from .reverted_limits import has_new_image, memory_limits, reverted_limits
 from .review import entries_in_cluster, gaps_of
 from .stored import as_applied, stored_edits, with_withheld_sizes
 
@@ -49,8 +50,10 @@ if TYPE_CHECKING:
     from stowplan_autoscaling.fitting import Change
     from stowplan_autoscaling.fitting.descriptions import Descriptions
     from stowplan_autoscaling.results.undo import UndoReport
+    from stowplan_operator.planning.recorded_use import RecordedUse
 
     from .missing_routes import MissingRoutes
+    from .newer_base import NewerBase
     from .overrides.alternatives import EditedManifests, Edits
     from .scheduler_change import SchedulerChange
 
@@ -118,10 +121,10 @@ class ProposedChange:
         self.warnings: list[str] = []
         self.refusals: list[StaticFinding] = []
         """The updates of Jobs that the API server would refuse. A run does not know the Jobs that have finished."""
-        self.deleted_jobs: list[StaticFinding] = []
-        """The running Jobs that KEDA would delete."""
-        self.base_warning = ""
-        """The one of the warnings that names the objects which were taken from the base."""
+        self.side_effects: list[StaticFinding] = []
+        """What no run shows: the running Jobs that KEDA would delete, and the limits that a release sets back."""
+        self.base_warnings: list[str] = []
+        """Those of the warnings that name what was taken from the base."""
         self.unread_cluster: UnreadCluster | None = None
         self._has_namespaces = False
         self._needs_run = bool(proposal.migrate or not proposal.base)
@@ -230,7 +233,7 @@ class ProposedChange:
         diffs = {} if self._proposal.base else {PROPOSED: self._changes()}
         return Review(
             stage=stage, diff=self.diff, diffs=diffs, findings=tuple(findings), undo=self.undone,
-            unapplied_edits=self._count_unapplied(), slowed=tuple(self.deleted_jobs),
+            unapplied_edits=self._count_unapplied(), slowed=tuple(self.side_effects),
         )  # fmt: skip
 
     def _count_unapplied(self) -> int | None:
@@ -266,9 +269,11 @@ class ProposedChange:
         keys = map(written_key, (*self._cluster, *(pair.latest for pair in self._pairs)))
         return converted_among((key.kind, key.path) for key in keys)
 
-    def baseline(self, cluster: Sequence[Object]) -> list[Object]:
-        """Return a cluster's objects with the scheduler profiles, policies and classes that only the base shows."""
-        from .newer_base import with_newer_objects
+    def baseline(self, cluster: Sequence[Object], recorded: RecordedUse) -> list[Object]:
+        """Return a cluster's objects with the scheduler profiles, policies and classes that only the base shows.
+
+        The sizes that a sync applies with the change become a part of it.
+        """
         from .scheduler_baseline import with_base_schedulers, with_shown_policy
 
         changed = {id(pair.old) for pair in self._pairs}
@@ -276,12 +281,33 @@ class ProposedChange:
         base = sorted(self._old.files.items(), key=lambda file: changed.isdisjoint(map(id, file[1])))
         objects = with_base_schedulers(cluster, dict(base), self._third_party, self.warnings)
         if self._proposal.base:
-            self._resolve_namespaces(objects)
-            deployed = [value for values in self._old.files.values() for value in values]
-            objects, self.base_warning = with_newer_objects(objects, deployed, self._pairs)
-            if self.base_warning:
-                self.warnings.append(self.base_warning)
+            newer = self._newer_base(objects)
+            objects = newer.baseline(self._pairs, recorded)
+            if unsynced := newer.unsynced(recorded):
+                for source, values in self._old.files.items():
+                    older = (unsynced.get(written_key(value), value) for value in values)
+                    self._old.files[source] = list(filter(None, older))
+                self._entries = self._compared(cluster)
+            self.base_warnings = newer.warnings
+            self.warnings += newer.warnings
         return with_shown_policy(objects, self._third_party)
+
+    def _newer_base(self, cluster: Sequence[Object]) -> NewerBase:
+        from .newer_base import NewerBase
+
+        self._resolve_namespaces(cluster)
+        return NewerBase(cluster, [value for values in self._old.files.values() for value in values], self._entries)
+
+    @property
+    def may_revert_limits(self) -> bool:
+        """Return whether a manifest with a memory limit gets a new image, which no run applies."""
+        edits = (entry.pair for entry in self._entries if not entry.is_simulated)
+        return any(has_new_image(edit) and memory_limits(edit.latest) for edit in edits)
+
+    def check_releases(self, cluster: Sequence[Object], recorded: RecordedUse) -> None:
+        """Add a side effect for each limit that a new image sets back below its usage. Raises as `recorded` does."""
+        for live, manifest in self._newer_base(cluster).releases():
+            self.side_effects += reverted_limits(live, manifest, recorded)
 
     def against(self, cluster: Sequence[Object], recorded: Callable[[], Sequence[Object]] = tuple) -> Change | None:
         """Return the change to a cluster's objects, or None if nothing was proposed. Raises InputError.
@@ -399,7 +425,7 @@ class ProposedChange:
         for _, old, new in edits:
             if old and new and old["kind"] == "Job" and (refusal := refused_update(old, new, edited.name)):
                 self.refusals.append(refusal)
-        self.deleted_jobs += deleted_jobs(edits, cluster, edited.name)
+        self.side_effects += deleted_jobs(edits, cluster, edited.name)
         if self._proposal.base:
             gaps = self.gaps
         else:
