@@ -8,6 +8,7 @@ from collections import defaultdict
 from pathlib import Path
 
 from stowplan_autoscaling.loading.schema.kinds import LISTED_KINDS
+from stowplan_autoscaling.text.reader_role import READER_ROLE
 
 FILE = Path(__file__).parent / "kustomize/components/live-simulations/rbac.yaml"
 EXAMPLE = Path(__file__).parents[1] / "examples/ci/role.yaml"
@@ -32,9 +33,15 @@ def rendered() -> str:
 
 
 def role() -> str:
-    """Return the ClusterRole alone, for users who have the wheel and no clone."""
-    first = rendered().partition("\n---")[0]
-    return f"# What a snapshot lists; `make crds` writes this file.\n{first[first.index('apiVersion:') :]}\n"
+    """Return the ClusterRole for CI. With the name of the chart's role, Helm would refuse it or delete it."""
+    rules = rendered().partition("\n---")[0].partition("\nrules:\n")[2]
+    return (
+        "# What a snapshot lists; `make crds` writes this file.\n"
+        "apiVersion: rbac.authorization.k8s.io/v1\n"
+        "kind: ClusterRole\n"
+        f"metadata:\n  name: {READER_ROLE}\n"
+        f"rules:\n{rules}\n"
+    )
 
 
 if __name__ == "__main__":

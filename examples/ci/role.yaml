@@ -2,10 +2,7 @@
 apiVersion: rbac.authorization.k8s.io/v1
 kind: ClusterRole
 metadata:
-  name: stowplan-snapshots
-  labels:
-    app.kubernetes.io/name: stowplan-operator
-    app.kubernetes.io/part-of: stowplan
+  name: stowplan-ci-reader
 rules:
 - apiGroups: [""]
   resources: [events, limitranges, namespaces, nodes, persistentvolumeclaims, persistentvolumes, pods, podtemplates,

@@ -5,6 +5,7 @@ import runpy
 from pathlib import Path
 
 import pytest
+import yaml
 
 from stowplan_autoscaling.inputs.decode import KINDS as DECODED
 from stowplan_autoscaling.inputs.errors import FieldError
@@ -25,6 +26,15 @@ def test_the_shipped_rbac_rules_are_those_of_the_table():
     script = runpy.run_path(str(Path(__file__).parents[3] / "deploy/snapshot_rules.py"))
     assert script["EXAMPLE"].read_text() == script["role"](), "run `make crds`"
     assert script["FILE"].read_text() == script["rendered"]()
+
+
+def test_the_role_for_ci_has_the_rules_of_the_chart_under_another_name(repository):
+    for_ci = yaml.safe_load((repository / "examples/ci/role.yaml").read_text())
+    of_chart, *_ = yaml.safe_load_all(
+        (repository / "deploy/kustomize/components/live-simulations/rbac.yaml").read_text()
+    )
+    assert for_ci["rules"] == of_chart["rules"]
+    assert (for_ci["metadata"]["name"], of_chart["metadata"]["name"]) == ("stowplan-ci-reader", "stowplan-snapshots")
 
 
 def test_every_kind_that_a_scheduler_reads_has_a_row():
