@@ -61,6 +61,13 @@ jobs:
         path: |
           day.stowplan
           stowplan-plan
+    # Each restore keeps a cache alive, so the last recording would otherwise be used for ever.
+    - name: Refuse an old recording
+      run: |
+        if [ -z "$(find day.stowplan -mtime -7)" ]; then
+          echo "::error::The recording is over a week old. Repair the nightly job 'record', and start this workflow by hand."
+          exit 1
+        fi
     - uses: OWNER/stowplan/deploy/github-action@REF
       with:
         base: old.yaml
