@@ -42,6 +42,7 @@ from stowplan_autoscaling.spec.recording import Gap
 from stowplan_autoscaling.spec.simulation import API_VERSION, KIND
 from stowplan_autoscaling.spec.values import parse_duration
 from stowplan_autoscaling.supply.pools import INSTANCE_TYPE_LABEL
+from stowplan_autoscaling.text.reader_role import BIND_READER_ROLE
 from stowplan_autoscaling.text.terms import simulation_terms
 
 from .assumed_load import are_manifests_alone, manifests_spec
@@ -390,19 +391,29 @@ def _controllers_spec(objects: Sequence[Object], out: Output) -> dict[str, Any]:
 
 
 def _check_nodes(objects: Sequence[Object], source: str) -> None:
-    """Raise InputError for a dump without nodes or pools, such as that of `kubectl get all`."""
-    if not any(
-        value["kind"] == "Node" or is_pool_kind(value["kind"], value.get("apiVersion", "")) for value in objects
-    ):
-        if "nodes" in snapshot_data(objects).get(FORBIDDEN, "").split(","):
-            raise InputError(source, "", "", "RBAC forbade listing its nodes: ask for the list permission on them")
+    """Raise InputError for a dump that lacks its nodes, such as that of `kubectl get all`."""
+    if any(value["kind"] == "Node" for value in objects):
+        return
+    if "nodes" in snapshot_data(objects).get(FORBIDDEN, "").split(","):
+        raise InputError(source, "", "", f"RBAC forbade listing its nodes: {BIND_READER_ROLE}")
+    has_pool = any(is_pool_kind(value["kind"], value.get("apiVersion", "")) for value in objects)
+    if not has_pool or any(map(_runs_on_nodes, objects)):
         message = (
             "has no nodes, which `kubectl get all` and `kubectl get pods` leave out. Take a whole snapshot with "
             "`stowplan snapshot cluster.json`; or put this file into a folder, add the output of "
             "`kubectl get nodes,namespaces,pdb,pvc,pv,storageclasses,quota,limits -A -o yaml`, and pass the folder. "
-            "To price its workloads on other nodes, add a NodePool instead"
+            "To price its workloads on other nodes, pass their manifests instead of a dump"
         )
         raise InputError(source, "", "", message)
+
+
+def _runs_on_nodes(value: Object) -> bool:
+    """Return whether a dumped pod or workload shows that its cluster has nodes."""
+    if not dig(value, "metadata", "uid"):
+        return False
+    if value["kind"] == "Pod":
+        return bool(dig(value, "spec", "nodeName")) and dig(value, "status", "phase") not in {"Succeeded", "Failed"}
+    return any(dig(value, "status", count) for count in ("readyReplicas", "availableReplicas", "numberReady"))
 
 
 def _hpa_spec(sync_period: str | None) -> dict[str, Any]:

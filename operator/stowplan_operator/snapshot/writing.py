@@ -19,6 +19,7 @@ from stowplan_autoscaling.inputs import config_maps
 from stowplan_autoscaling.inputs.formats.atomic import replacing
 from stowplan_autoscaling.loading.schedulers.running import is_routing_policy
 from stowplan_autoscaling.loading.schema.kinds import ADMISSION_POLICIES, KINDS, ObjectKind
+from stowplan_autoscaling.text.reader_role import BIND_READER_ROLE
 from stowplan_operator.api.connection import Connection
 from stowplan_operator.resources import ProfileError, compile_for_simulation, configuration_of, read_profile
 from stowplan_operator.resources.profile_status import LEFT_OUT, lacks_scheduler
@@ -54,7 +55,7 @@ class SnapshotResult:
         if self.forbidden:
             lines.append(
                 f"RBAC forbids listing {', '.join(self.forbidden)}: a run will not see these objects. "
-                "Ask for the list permission on them"
+                f"To see them, {BIND_READER_ROLE}"
             )
         return lines
 
@@ -98,7 +99,7 @@ def stream_snapshot(
         write(event)
     if {"pods", "nodes"} <= {*result.forbidden, *result.absent}:
         why = "RBAC forbids listing pods and nodes" if "pods" in result.forbidden else "it serves no pods and no nodes"
-        raise SnapshotError(f"{connection.server}: {why}; use another context, or ask for the list permission")
+        raise SnapshotError(f"{connection.server}: {why}; use another context, or {BIND_READER_ROLE}")
     data = {config_maps.TAKEN_AT: taken, config_maps.FORBIDDEN: ",".join(result.forbidden)}
     data |= _active(profiles, result)
     if has_routing_policy:

@@ -9,6 +9,7 @@ from stowplan_autoscaling.experiment.amounts import counted
 from stowplan_autoscaling.inputs.config_maps import AUTOSCALER_STATUS
 from stowplan_autoscaling.results.checks import CheckReport
 from stowplan_autoscaling.spec.gaps import new_gap
+from stowplan_autoscaling.text.reader_role import BIND_READER_ROLE
 
 if TYPE_CHECKING:
     from stowplan_autoscaling.experiment.measuring import Measures
@@ -48,7 +49,7 @@ def hidden_maximum_gaps(loaded: LoadedSimulation, runs: Evidence) -> Iterator[Ga
     """Yield a gap for each of those checks, if the object with the maximum could not be listed."""
     hidden = next((resource for resource in loaded.missing_kinds if resource.startswith(_WITH_MAXIMA)), None)
     if hidden is not None:
-        remedy = f"get the permission to list {hidden}, which has that maximum, and read the cluster again"
+        remedy = f"to list {hidden}, which has that maximum, {BIND_READER_ROLE}"
         for check in pool_size_checks(loaded, runs):
             yield new_gap("pool-maximum-unknown", check.reason, remedy=remedy)
 

@@ -185,9 +185,17 @@ class Case:
         for name in self.members.values() if changes.is_cluster_wide else changes.exposed:
             before, after = (round(fmean(_of(run, name).pods for run in runs)) for runs in (self.before, self.after))
             only_grows = after > before and name not in changes.constrained and not changes.is_cluster_wide
-            if before > self.needs.get(name, 1) and not only_grows:
+            if before > self.needs.get(name, 1) and not only_grows and not (after == 1 and self._moves_once(name)):
                 found.add(name)
         return found
+
+    def _moves_once(self, name: str) -> bool:
+        """Return whether no run evicts a workload more than once, or for another reason than the nodes that go."""
+        for run in self.after:
+            of_transition = run.transition.evictions.get(name, 0) if run.transition else 0
+            if _of(run, name).evictions > min(of_transition, 1):
+                return False
+        return any(_of(run, name).evictions for run in self.after)
 
     def _lost_share(self, name: str, run: Measures) -> float:
         """Return the share of a workload's load that its accepted restarts can cost it."""

@@ -120,7 +120,11 @@ def _lasts(subject: Subject, ruling: Ruling) -> bool:
         return True
     if not ruling.workload:
         return bool(later) or not transition.evictions
-    return ruling.workload in later or ruling.workload not in transition.evictions
+    if ruling.workload in later or ruling.workload not in transition.evictions:
+        return True
+    # A workload that is cut to one replica is down again at each later drain.
+    effects = (effect for effect in subject.candidate.workloads if effect.workload == ruling.workload)
+    return any(round(effect.before.replicas) > round(effect.after.replicas) == 1 for effect in effects)
 
 
 def _is_of_own_rollout(subject: Subject, ruling: Ruling) -> bool:

@@ -34,6 +34,7 @@ from .finding_cards import Patches, finding_card
 from .growth import first_limits, growth_verdict, limit_blocks
 from .harm_cards import CommandOf, gap_card, harm_cards, of_candidates
 from .jobs import job_table
+from .joined_edits import with_joined_step
 from .labels import labels_of, with_group_names, with_labels
 from .landing import landing_tables
 from .manifests_answer import is_about_manifests, manifests_answer, of_new_installations
@@ -175,7 +176,7 @@ def _change_blocks(
     fixed = {subject.candidate.name: list(map(_fixed_line, subject.fixed())) for subject in subjects}
     harm, correction = _harm(report, causes, command_of, verdict), None
     if len(subjects) == 1 and outcome_of(subjects[0]) is Outcome.HARM:
-        harm, correction = _without_first_step(harm)
+        harm, correction = with_joined_step(harm, subjects[0], causes, command_of) or _without_first_step(harm)
     if correction is not None:
         edits_by_command = {command_of(found): found.edits for found in subjects[0].candidate.findings}
         correction = correction._replace(edits=edits_by_command.get(correction.command, ()))

@@ -248,7 +248,9 @@ def _condition(subject: Subject) -> str:
         condition = "if you accept all effects above, "
     elif moves_pods(subject):
         condition = "if you want the pods to land as shown above, "
-    remedy = next((check.remedy for check in candidate_outcome(subject).checks if check.remedy), "")
+    # The record of a node group at the usual peak follows that of the window.
+    remedies = {check.subject: check.remedy for check in candidate_outcome(subject).checks if check.remedy}
+    remedy = ", and ".join(remedies.values())
     return f"{remedy}. Then, {condition}" if remedy else condition
 
 

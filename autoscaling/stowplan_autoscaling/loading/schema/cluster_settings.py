@@ -70,7 +70,9 @@ class ClusterSettings:
     def report(self, notices: Notices) -> None:
         """Report the kinds that the snapshot is known to lack."""
         if forbidden := self.data(config_maps.SNAPSHOT).get(config_maps.FORBIDDEN):
-            notices.gap(_forbidden_gap(*forbidden.split(",")))
+            for bearing in ("Any", "Nothing"):
+                if resources := [resource for resource in forbidden.split(",") if _bearing(resource) == bearing]:
+                    notices.gap(_forbidden_gap(*resources))
         if missing := self.data(config_maps.SNAPSHOT).get(config_maps.MISSING_EVENTS):
             notices.warn(one_line(missing))
         notices.gap(*(gap for gap in self.missing_kinds().values() if gap.code == "kind-unlisted"))

@@ -25,7 +25,9 @@ def is_of_group(template: Object, kind: str, namespace: str, name: str) -> bool:
     group = group_of(template)
     if kind.lower() not in {"", group.kind.lower(), f"{group.kind.lower()}s"}:
         return False
-    return bool(re.fullmatch(namespace or ".*", group.namespace) and re.fullmatch(name or ".*", group.name))
+    # The pods of the group jupyter have names such as jupyter-anna, so jupyter-* means that group too.
+    has_name = any(re.fullmatch(name or ".*", spelling) for spelling in (group.name, f"{group.name}-"))
+    return has_name and bool(re.fullmatch(namespace or ".*", group.namespace))
 
 
 def check_template(template: Object, changed: Sequence[Leaf]) -> None:

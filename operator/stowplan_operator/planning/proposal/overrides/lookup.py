@@ -24,6 +24,7 @@ from stowplan_autoscaling.loading.schedulers.running import snapshot_data
 from stowplan_autoscaling.loading.schema.fields import RULES
 from stowplan_autoscaling.loading.schema.kinds import KINDS, Role
 from stowplan_autoscaling.spec.errors import some_of
+from stowplan_autoscaling.text.reader_role import BIND_READER_ROLE
 from stowplan_scheduler.defaulting import DEFAULT_SCHEDULER_NAME
 from stowplan_scheduler.selectors import LabelQuery
 
@@ -228,7 +229,7 @@ class Lookup:
             named = [namespace for namespace in wanted.namespaces if namespace != "default"] or wanted.namespaces
             path = "/".join((*named[-1:], wanted.name))
             if resource := self._forbidden(wanted.kind):
-                raise FieldError("", f"RBAC forbade listing {resource}: ask for the list permission on them")
+                raise FieldError("", f"RBAC forbade listing {resource}: {BIND_READER_ROLE}")
             if self._has_pods_of(wanted):
                 problem = f"the snapshot has only the pods of {wanted.kind} {path}"
                 raise FieldError("", f"{problem}: `stowplan snapshot` writes a whole one")
