@@ -41,11 +41,12 @@ def growth_of(levels: Levels, workload: str, container: str) -> Growth | None:
     """Return the growth over the last seven days on which a container ran, or None if it has fewer."""
     memory = unpacked(levels.of(workload).memory.get(container, b""))
     peaks = np.fmax.reduce(memory.reshape(-1, DAY // STEP), axis=1)
-    days = np.flatnonzero(~np.isnan(peaks))[-_DAYS:]
+    days = np.flatnonzero(~np.isnan(peaks))[-_DAYS - 1 :]
     if len(days) < _DAYS or levels.hours_of(workload) * HOUR < WEEK:
         return None
     rises = np.diff(peaks[days]) / np.diff(days)
-    return Growth(float(peaks[days[-1]]), float(np.quantile(rises, 0.25)))
+    # An interpolated quartile of so few rises would take more noise for growth.
+    return Growth(float(peaks[days[-1]]), float(np.quantile(rises, 0.25, method="lower")))
 
 
 def is_usual_rise(levels: Levels, workload: str, container: str) -> bool:
