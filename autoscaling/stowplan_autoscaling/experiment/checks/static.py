@@ -339,6 +339,7 @@ class _Checks:
                 yield _refused(workload.described, Constraint("refused", said=f"{name}: {complaint}").evidence)
                 return
             total = Counter(own) if workload.kind not in REPLICATED else Counter[str]()
+            total.update({resource: parse_quantity(amount) for resource, amount in quota.unsynced.used.items()})
             for other in self._neighbours[workload.namespace]:
                 if other.kind in REPLICATED and (its_pod := self._pods.get(other.described)):
                     for resource, amount in self._charge(its_pod, quota).items():

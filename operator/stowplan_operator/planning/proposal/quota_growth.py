@@ -24,7 +24,7 @@ from stowplan_autoscaling.inputs.keys import Key
 from stowplan_autoscaling.loading.owners import put
 from stowplan_autoscaling.spec.errors import some_of
 from stowplan_autoscaling.text.terms import Term
-from stowplan_scheduler.defaulting import default_pod_spec
+from stowplan_scheduler.defaulting import default_pod
 from stowplan_scheduler.quantity import QuantityError
 
 
@@ -75,7 +75,7 @@ def _charge(pods: Pods, quota: Object, ranges: Sequence[Object]) -> Amounts:
     bounds = msgspec.convert(without_nulls(quota), ResourceQuota).spec
     defaults = [default_limit_range(msgspec.convert(without_nulls(value), LimitRange)) for value in ranges]
     pod = msgspec.convert(without_nulls({"spec": pods.spec}), ClusterPod)
-    spec, _ = apply_defaults(default_pod_spec(pod.spec), defaults)
+    spec, _ = apply_defaults(default_pod(pod).spec, defaults)
     usage = PodUsages(1).of(ClusterPod(spec=spec))
     charge: Amounts = {}
     if all(map(usage.matches, bounds.requirements)):
