@@ -5,6 +5,7 @@ from __future__ import annotations
 from collections.abc import Mapping
 from typing import Final, Literal, NamedTuple
 
+from stowplan_autoscaling.text.reader_role import BIND_READER_ROLE
 from stowplan_autoscaling.text.terms import Term, field_advice
 
 from .recording import BearsOn
@@ -258,9 +259,7 @@ GAP_CODES: Final[Mapping[str, GapCode]] = {
     ),
     "pool-maximum-unknown": GapCode("The change grows a node group whose maximum RBAC hid", bears_on="Always"),
     "check-skipped": GapCode("A needed check left no record", remedy="report this as a bug", bears_on="Always"),
-    "kind-forbidden": GapCode(
-        "RBAC forbade [listing a kind](../snapshot.md#what-it-reads)", remedy="ask for the list permission on them"
-    ),
+    "kind-forbidden": GapCode("RBAC forbade [listing a kind](../snapshot.md#what-it-reads)", remedy=BIND_READER_ROLE),
     "kind-unlisted": GapCode(
         "The API server [failed to list a kind](../snapshot.md#what-it-reads), as it does without the kind's "
         "conversion webhook",

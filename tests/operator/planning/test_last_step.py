@@ -1,5 +1,6 @@
 """What an answer or a refusal advises does work, and one move of a single replica blocks nothing."""
 
+import json
 import shlex
 
 import pytest
@@ -11,7 +12,7 @@ from stowplan_operator.planning.proposal.overrides.lookup import parse_target
 from support.commands import invoke
 from support.drill_clusters import Cluster
 from support.eks_dump import stored
-from support.priced_clusters import grouped, plan
+from support.priced_clusters import plan
 from support.weeks import TwoWeeks, on_days
 
 GATE = "--fail-on=harm,not-evaluated"
@@ -20,7 +21,7 @@ GATE = "--fail-on=harm,not-evaluated"
 def test_the_last_command_mends_two_rollouts_that_need_different_quotas(tmp_path):
     cluster = Cluster(3).deployment("web", 3, cpu="100m").deployment("api", 1, cpu="1")
     cluster.add(stored("ResourceQuota", "all", {"hard": {"requests.cpu": "2600m"}}))
-    text = plan(tmp_path, cluster, "-q", "--set=deploy/web:cpu=500m", GATE, code=3)
+    text = plan(tmp_path, cluster, "-q", "--set=deploy/web:cpuLimit=1", "--set=deploy/web:cpu=500m", GATE, code=3)
     (_, command) = text.split("stowplan plan ")
     words = shlex.split(command)
     edits = [f"--set={words[place + 1]}" for place, word in enumerate(words) if word == "--set"]
@@ -60,10 +61,18 @@ def test_a_forbidden_kind_names_the_shipped_role_and_only_the_kinds_that_block(t
 
 @pytest.mark.slow
 def test_a_cut_to_one_replica_that_moves_once_is_a_caution(tmp_path):
-    cluster = grouped([("main", 2, 1, 4)]).deployment("first", 2, cpu="1200m").deployment("second", 2, cpu="1200m")
-    for pod, node in zip(cluster.of("Pod")[-4:], (0, 0, 1, 1), strict=True):
-        pod["spec"]["nodeName"] = cluster.of("Node")[node]["metadata"]["name"]
-    text = plan(tmp_path, cluster, "-q", "--set=deploy/shop/*:replicas=1", "--fail-on=harm")
+    weeks = TwoWeeks(2).app("first", 0.1).app("second", 0.1)
+    pods = (value for value in weeks.cluster.objects if value["kind"] == "Pod")
+    for pod, node in zip(pods, (0, 0, 1, 1), strict=True):
+        pod["spec"]["nodeName"] = f"node-{node}"
+    for node in (value for value in weeks.cluster.objects if value["kind"] == "Node"):
+        node["metadata"]["labels"]["eks.amazonaws.com/nodegroup"] = "main"
+        node["status"]["allocatable"] = node["status"]["allocatable"] | {"cpu": "1500m"}
+    groups = json.dumps({"nodeGroups": [{"name": "main", "health": {"minSize": 1, "maxSize": 4}}]})
+    meta = {"name": "cluster-autoscaler-status", "namespace": "kube-system"}
+    weeks.cluster.add({"apiVersion": "v1", "kind": "ConfigMap", "metadata": meta, "data": {"status": groups}})
+    options = "--snapshot", weeks.write(tmp_path / "a.stowplan"), "--results", tmp_path / "out", "--no-report", "-j1"
+    text = invoke("plan", "--seeds=1", "--history=1h", *options, "--set=deploy/shop/*:replicas=1", GATE).stdout
     assert text.startswith("Caution")
     assert "would be down" in text
 

@@ -2,14 +2,16 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterable, Iterator, Mapping
+from collections.abc import Iterable, Iterator, Mapping, Sequence
 from dataclasses import replace
+from itertools import product
 from statistics import fmean
 from typing import TYPE_CHECKING, Final
 
 from msgspec.structs import asdict
 
 from stowplan_autoscaling.experiment.comparison import Finding
+from stowplan_autoscaling.experiment.measures.workload_metrics import member_names
 from stowplan_autoscaling.experiment.today.quoting import with_quotes
 from stowplan_autoscaling.loading.providers.possible_nodes import may_get_new_node
 from stowplan_autoscaling.results.findings import sentence
@@ -36,6 +38,7 @@ _PROVIDERS: Final = (
 )
 _OF_SUPPLY: Final = ("NodePool", "NodeOverlay", "CapacityBuffer", "Autoscaler")
 """Only a node autoscaler acts on a change of these kinds."""
+_LONGER: Final = 1.01
 _NOTABLE_HOURS: Final = 0.1
 """A pool has grown if it has this many more node-hours."""
 _BY_CHANCE: Final = 0.2
@@ -49,10 +52,10 @@ def unplaced_gaps(plan: Plan, candidate: str, change: Changes, runs: Mapping[Cel
     providers = [gap for gap in plan.loaded[candidate].gaps if gap.code in _PROVIDERS]
     if not providers:
         return
-    before, after = (
-        _pending(run for cell, run in runs.items() if cell.candidate == name) for name in (plan.baseline, candidate)
-    )
+    old, new = ([run for cell, run in runs.items() if cell.candidate == name] for name in (plan.baseline, candidate))
+    before, after = _pending(old), _pending(new)
     unplaced = (after - before.difference(change.workloads)) | _misfits(plan.whole, candidate)
+    unplaced.update(_wait_longer(after, old, new))
     loaded = plan.loaded[candidate]
     unplaced = {name for name in unplaced if may_get_new_node(loaded.objects, name)}
     for provider in providers:
@@ -125,7 +128,22 @@ def fault_behind(gap: Gap, plan: Plan) -> Finding | None:
 
 def _pending(runs: Iterable[Measures]) -> set[str]:
     findings = (finding for run in runs for finding in run.finding_details or ())
-    return {name for finding in findings if has_trait(finding, Trait.LACKS_NODE) for name in finding.objects}
+    return {
+        name
+        for finding in findings
+        if has_trait(finding, Trait.LACKS_NODE) or finding.evidence.get("reason") == "nodes-full"
+        for name in finding.objects
+    }
+
+
+def _wait_longer(workloads: Iterable[str], before: Sequence[Measures], after: Sequence[Measures]) -> Iterator[str]:
+    """Yield those of some workloads whose pods are missing for longer with the change."""
+    members = member_names({name for run in (*before, *after) for name in run.footprints or ()})
+    for workload, family in product(workloads if before else (), ("notRunning", "capacityWait")):
+        metric = f"{family}.{members.get(workload)}"
+        old, new = (fmean(run.values.get(metric, 0.0) for run in runs) for runs in (before, after))
+        if new > _LONGER * old:
+            yield workload
 
 
 def _misfits(plan: Plan, candidate: str) -> set[str]:
