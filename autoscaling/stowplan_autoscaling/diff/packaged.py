@@ -189,7 +189,8 @@ class Packages:
         """Return how to get an unknown change of the object evaluated."""
         identity = Identity.of(value)
         if identity.kind == FILE:
-            return "pass the output of `kustomize build` or `helm template`, not their sources"
+            rendered = "pass the output of `kustomize build` or `helm template`, not their sources"
+            return str(value.get("remedy", rendered))
         command = _RENDERERS.get(identity[:2])
         is_data = not identity.group
         has_values = any("helm" in each for each in _sources_of(value))

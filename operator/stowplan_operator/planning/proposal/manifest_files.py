@@ -153,7 +153,8 @@ def _add_talos(files: Mapping[str, TalosFile], side: Side) -> None:
     side.skipped.append("only the scheduler's part of a Talos configuration is planned")
     if settings := [setting for talos in files.values() for setting in talos.node_settings]:
         checksum = _checksum(json.dumps(settings, sort_keys=True).encode())
-        side.others.append(_file(f"with Talos' settings of nodes ({checksum})", b""))
+        remedy = "try Talos' settings of kubelets, labels and taints on one node, and plan the scheduler's alone"
+        side.others.append(_file(f"with Talos' settings of nodes ({checksum})", b"") | {"remedy": remedy})
 
 
 def _read_piped(data: bytes, source: str) -> list[Object]:
