@@ -149,6 +149,15 @@ def scheduling_change(before: LoadedSimulation, after: LoadedSimulation) -> Sche
     )
 
 
+def used_profiles(loaded: LoadedSimulation) -> set[str]:
+    """Return the scheduler names that the next pod of any workload has."""
+    used = set(_profiles_of_arrivals(loaded).values())
+    for manifest in loaded.objects:
+        if template := template_of(manifest):
+            used.add(_profile_of(template, manifest.namespace, loaded))
+    return used
+
+
 def _queue_sort(loaded: LoadedSimulation) -> tuple[str, object]:
     """Return the name and the arguments of the plugin that sorts the scheduler's queue."""
     profile = effective_profiles(loaded.scheduler, plugin_traits(loaded.third_party))[0]

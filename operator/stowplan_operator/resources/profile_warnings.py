@@ -7,13 +7,12 @@ from difflib import get_close_matches
 from typing import Any, Final
 
 from stowplan_autoscaling.inputs.errors import shown
+from stowplan_autoscaling.loading.schedulers.weights import MORE_WEIGHT, weak_packing
 from stowplan_scheduler.config import BUNDLED, REGISTRY, EffectiveProfile, effective_profiles, load_configuration
 from stowplan_scheduler.config.plugin_args import (
     NodeResourcesBalancedAllocationArgs,
     NodeResourcesFitArgs,
-    PodTopologySpreadArgs,
     ResourceSpec,
-    ScoringStrategy,
 )
 from stowplan_scheduler.config.validation import REMOVED_PLUGINS
 from stowplan_scheduler.framework.handle import PluginFactory
@@ -26,12 +25,11 @@ from .problems import ProfileProblem
 from .scheduler_profile import ALL, FIT, SchedulerProfileSpec
 
 _BALANCE: Final = "NodeResourcesBalancedAllocation"
-_SPREAD: Final = "PodTopologySpread"
-_DEFAULT_WEIGHTS: Final = {_SPREAD: 2, _BALANCE: 1}
-"""These plugins work against packing. A higher weight is the author's choice, and counts only as the default."""
 _NATIVE: Final = ("cpu", "memory", "ephemeral-storage")
-_MORE_WEIGHT: Final = "plugins: {score: {enabled: [{name: NodeResourcesFit, weight: 10}]}}"
-_NO_SPREAD: Final = "pluginConfig: [{name: PodTopologySpread, args: {defaultingType: List}}]"
+
+
+class WeightWarning(ProfileProblem):
+    """A packing strategy that other plugins outweigh. `plan` says so only if its runs show no packing."""
 
 
 def profile_warnings(spec: SchedulerProfileSpec, third_party: Mapping[str, PluginFactory]) -> list[ProfileProblem]:
@@ -104,15 +102,10 @@ def _of_args(profile: EffectiveProfile, args_fields: Mapping[str, str]) -> Itera
     if FIT not in profile.points["score"]:
         # kube-scheduler writes the default strategy into every configuration that it prints.
         if strategy.type != "LeastAllocated" or args_fields[FIT] == "spec":
-            yield ProfileProblem(field, f"does nothing, because {FIT} is disabled at score. Add `{_MORE_WEIGHT}`")
+            yield ProfileProblem(field, f"does nothing, because {FIT} is disabled at score. Add `{MORE_WEIGHT}`")
         return
-    weight, rivals = profile.score_weights[FIT], _spreading_weights(profile)
-    if _packs(strategy) and weight < sum(rivals.values()):
-        message = f"{strategy.type} has a weight of {weight}, and is outweighed by {' and '.join(rivals)}"
-        cure = f"To pack them, add `{_MORE_WEIGHT}`"
-        if _SPREAD in rivals:
-            cure += f". Pods under a tenth of a node may also need `{_NO_SPREAD}`"
-        yield ProfileProblem(field, f"{message}, so replicas still spread. {cure}")
+    if weak := weak_packing(profile):
+        yield WeightWarning(field, f"{weak.reason}. {weak.cure}")
 
 
 def _of_resources(resources: Sequence[ResourceSpec], field: str) -> Iterator[ProfileProblem]:
@@ -124,21 +117,3 @@ def _of_resources(resources: Sequence[ResourceSpec], field: str) -> Iterator[Pro
         cure = f"Write `name: {close[0]}`" if close else f"Use {', '.join(_NATIVE)} or an extended resource"
         message = f"{shown(name)}: the scheduler scores no resource of this name. {cure}"
         yield ProfileProblem(f"{field}.resources[{index}].name", message)
-
-
-def _packs(strategy: ScoringStrategy) -> bool:
-    ratio = strategy.requested_to_capacity_ratio
-    if strategy.type == "RequestedToCapacityRatio" and ratio is not None and ratio.shape:
-        return ratio.shape[-1].score > ratio.shape[0].score
-    return strategy.type == "MostAllocated"
-
-
-def _spreading_weights(profile: EffectiveProfile) -> dict[str, int]:
-    """Return the weights of the plugins that spread pods which do not ask for it."""
-    names = [name for name in _DEFAULT_WEIGHTS if name in profile.points["score"]]
-    weights = {name: min(profile.score_weights[name], _DEFAULT_WEIGHTS[name]) for name in names}
-    spread = profile.args.get(_SPREAD)
-    if isinstance(spread, PodTopologySpreadArgs) and spread.defaulting_type == "List":
-        # The author has replaced the built-in constraints.
-        weights.pop(_SPREAD, None)
-    return weights

@@ -10,10 +10,15 @@ from stowplan_autoscaling.experiment.wording.answer import answer_of
 from stowplan_autoscaling.report.write import write_report
 from stowplan_autoscaling.text.markdown import markdown
 from stowplan_operator.simulations.summary import summary_of
-from support.landing_clusters import configuration, default_spread, no_image_locality, packed_gpus
+from support.drill_clusters import Cluster
+from support.landing_clusters import configuration, default_spread, no_image_locality, packed_gpus, with_args
+from support.placebo_trial import PACKING, manifests
 from support.priced_clusters import candidates, plan
 
 pytestmark = pytest.mark.slow
+
+GKE, EKS, AKS = "cloud.google.com/gke-nodepool", "eks.amazonaws.com/nodegroup", "kubernetes.azure.com/agentpool"
+MOST_ALLOCATED = with_args("NodeResourcesFit", scoringStrategy={"type": "MostAllocated"})
 
 
 def saved(path, *objects):
@@ -55,3 +60,35 @@ def test_the_reverse_change_shows_its_loss(tmp_path, purpose, figure, sign):
     row = candidates(tmp_path)[1]["afterReleases"]["landings"][0]
     assert row["figure"] == figure
     assert sign * (row["after"] - row["before"]) > 0
+
+
+def test_packing_is_called_outweighed_only_if_the_pods_stay_apart(tmp_path):
+    assert "outweighed" not in ask(tmp_path, *packed_gpus(), "--details")
+    assert "is outweighed by" in ask(tmp_path, Cluster(3).deployment("web", 3, cpu="100m"), MOST_ALLOCATED)
+
+
+@pytest.mark.parametrize(
+    ("label", "change", "step"),
+    [
+        (GKE, MOST_ALLOCATED, "--autoscaling-profile optimize-utilization"),
+        (GKE, packed_gpus()[1], "turn it into a SchedulerProfile"),
+        (EKS, packed_gpus()[1], "--to eks"),
+        (EKS, manifests("default", PACKING)[0], "turn it into a SchedulerProfile"),
+        (AKS, manifests("default", PACKING)[0], "--to aks"),
+        (GKE, manifests("named", PACKING)[0], "set schedulerName: pack"),
+    ],
+)
+def test_a_managed_cluster_gets_a_step_that_it_can_take(tmp_path, label, change, step):
+    cluster, _ = packed_gpus()
+    for node in cluster.of("Node"):
+        node["metadata"]["labels"][label] = "main"
+    text = ask(tmp_path, cluster, change)
+    assert step in text.partition("Next:")[2]
+    assert ("removes nodes sooner, which was not simulated" in text) == (change is MOST_ALLOCATED)
+
+
+def test_the_step_for_profiles_without_pods_says_how_to_route_some(tmp_path):
+    change = configuration() | {"profiles": [{"schedulerName": "one"}, {"schedulerName": "two"}]}
+    step = ask(tmp_path, Cluster(2).deployment("web", 2), change).partition("Next:")[2]
+    assert "No pod uses one" in step
+    assert "--scheduler-for" in step

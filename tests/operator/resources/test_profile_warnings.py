@@ -46,7 +46,8 @@ def test_lint_plan_and_the_status_give_the_same_warning(lines, field, cure):
     assert f"`{cure}`" in warning["message"]
     text = f"{warning['field']}: {warning['message']}"
     assert ProfileCompiler().compile(value["spec"]).warnings == text
-    assert documents_in(value, "p.yaml", {})[0].warnings == (f"p.yaml: {text}",)
+    # In a plan, the runs decide whether packing is outweighed.
+    assert documents_in(value, "p.yaml", {})[0].warnings == (() if lines == [PACKS] else (f"p.yaml: {text}",))
 
 
 @pytest.mark.parametrize(

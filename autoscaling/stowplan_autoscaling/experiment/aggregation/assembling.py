@@ -29,6 +29,7 @@ from stowplan_autoscaling.experiment.confidence.assumptions import notes_of
 from stowplan_autoscaling.experiment.confidence.change_assumptions import change_assumptions
 from stowplan_autoscaling.experiment.confidence.coverage import changes_of, coverage_of
 from stowplan_autoscaling.experiment.confidence.pool_sizes import hidden_maximum_gaps, pool_size_checks
+from stowplan_autoscaling.experiment.confidence.profile_notes import profile_notes
 from stowplan_autoscaling.experiment.confidence.unknown_effects import UnknownEffects
 from stowplan_autoscaling.experiment.executors.cell import Cell
 from stowplan_autoscaling.experiment.idle_requests import with_idle_requests
@@ -178,7 +179,13 @@ def report_of(
             for name in changed
         }
         coverage = coverage_of(whole, changed, backtest, saving, of_runs, footprints=footprints)
-        notes = notes_of(whole, bands, change_assumptions(whole, changed, bands, runs), is_estimate=is_estimate)
+        of_changes = [
+            note
+            for name in changed
+            for note in profile_notes(whole, name, costings[name].releases, saves=name in saving)
+        ]
+        of_changes += change_assumptions(whole, changed, bands, runs)
+        notes = notes_of(whole, bands, of_changes, is_estimate=is_estimate)
     nodes = nodes_of_today(plan) if spec.recording else ()
     candidates = []
     for index, name in enumerate(names):

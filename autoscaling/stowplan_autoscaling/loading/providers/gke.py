@@ -29,7 +29,7 @@ PACKING_ADVICE: Final = (
     ": set scaleDownUtilizationThreshold and scaleDownUnneededTime "
     "in spec.supply.clusterAutoscaler to match what you see"
 )
-_PACKING: Final = {
+PACKING: Final = {
     "apiVersion": "kubescheduler.config.k8s.io/v1",
     "kind": "KubeSchedulerConfiguration",
     "profiles": [
@@ -57,7 +57,7 @@ def with_default_scheduler(objects: Sequence[Manifest]) -> list[Manifest]:
 
 def with_packing(config: KubeSchedulerConfiguration) -> KubeSchedulerConfiguration:
     """Return the configuration with a default profile that packs. One that the user has configured stays."""
-    stock, packing = (load_configuration(each).profiles[0] for each in (None, _PACKING))
+    stock, packing = (load_configuration(each).profiles[0] for each in (None, PACKING))
     return config.model_copy(update={"profiles": tuple(packing if each == stock else each for each in config.profiles)})
 
 

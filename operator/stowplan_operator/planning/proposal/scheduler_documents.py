@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Mapping
+from collections.abc import Mapping, Sequence
 from dataclasses import dataclass, field
 from typing import TYPE_CHECKING
 
@@ -17,6 +17,7 @@ from stowplan_scheduler.config import ConfigurationError, load_configuration
 from stowplan_scheduler.config.schema import CONFIGURATION_KIND
 
 if TYPE_CHECKING:
+    from stowplan_operator.resources.problems import ProfileProblem
     from stowplan_scheduler.framework.handle import PluginFactory
     from stowplan_scheduler.versions import KubernetesVersion
 
@@ -74,7 +75,7 @@ def _of_profile(value: Object, source: str, third_party: Mapping[str, PluginFact
         profiles={profile.spec.scheduler_name: compiled},
         profile_name=profile.name,
         is_active=profile.spec.rollout.mode == "Active",
-        warnings=tuple(f"{source}: {warning}" for warning in profile_warnings(profile.spec, third_party)),
+        warnings=_certain(profile_warnings(profile.spec, third_party), source),
     )
 
 
@@ -100,5 +101,12 @@ def _of_configuration(value: Object, source: str, third_party: Mapping[str, Plug
         provider=provider,
         hpa_sync_period=setting.hpa_sync_period,
         notes=tuple(f"{source}: {note}" for note in notes),
-        warnings=tuple(f"{source}: {warning}" for warning in warnings),
+        warnings=_certain(warnings, source),
     )
+
+
+def _certain(warnings: Sequence[ProfileProblem], source: str) -> tuple[str, ...]:
+    """Return the warnings that no run can disprove."""
+    from stowplan_operator.resources.profile_warnings import WeightWarning
+
+    return tuple(f"{source}: {warning}" for warning in warnings if not isinstance(warning, WeightWarning))
