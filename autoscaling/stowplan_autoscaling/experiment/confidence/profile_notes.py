@@ -93,7 +93,7 @@ def _of_managed_scheduler(profile: EffectiveProfile, cluster: LoadedSimulation) 
     reason, step = f"{service} cannot give these settings to its default scheduler", _SECOND_SCHEDULER
     if service == GKE.name:
         if is_given_by(PACKING):
-            reason = "on GKE, the default scheduler packs only with the autoscaling profile optimize-utilization"
+            reason = "GKE takes no scheduler configuration, and packs only through its autoscaling profile"
             step = _SWITCH_GKE.format("optimize-utilization")
             unsimulated = "GKE's optimize-utilization also removes nodes sooner, which was not simulated"
             yield note("scheduler", unsimulated, is_decisive=True)

@@ -219,9 +219,7 @@ def _on_managed_cluster(subject: Subject, managed: Note, diff: Sequence[ObjectCh
     if any(change.kind not in _SCHEDULER_KINDS for change in diff):
         facts.append("apply the rest of the change as usual")
     if patches := asked.patches.get(subject.candidate.name):
-        facts.append(f"the planned files are in {patches.folder}, and their undo is in {patches.undo}")
-    elif asked.undo:
-        facts.append(f"the undo is in {asked.undo}")
+        facts.append(f"the planned files are in {patches.folder}")
     return f"{_condition(subject)}{managed.remedy}. {sentence(*facts)}".removesuffix(".")
 
 
