@@ -200,3 +200,9 @@ def test_a_new_image_is_a_caution_if_it_sets_a_limit_back_below_the_usage(tmp_pa
         (tmp_path / "day.stowplan").write_text("{")
     options = "--snapshot", recording, "--results", tmp_path / "out", "--no-report", "--fail-on=harm,not-evaluated"
     assert " ".join(invoke("plan", "--base", old, "-f", new, *options).stdout.split()).startswith(said)
+
+
+def test_a_hot_fix_that_is_written_into_git_passes_and_costs_nothing(write):
+    write([workload(replicas=2, cpu="2")], [WEB], [workload(replicas=2, cpu="2")])
+    options = "--snapshot=cluster.yaml", "--base=base.yaml", "-fnew.yaml", "--seeds=1", "-j1", "--no-report"
+    assert invoke("plan", *options).stdout.startswith("No harm found. The cost stays the same.")

@@ -24,6 +24,9 @@ def no_effect(subject: Subject) -> NoEffect | None:
     report, candidate = subject.report, subject.candidate
     if report.review is None:
         return None
+    if report.review.diff is not None and report.review.unapplied_edits == 0:
+        # The change writes into Git what the cluster runs already, so the history has tested it.
+        return None
     if report.usual_peak is not None and candidate.name in report.usual_peak.candidates:
         return None
     changes = [change for change in report.review.diff_of(candidate.name) if change.bearing == "capacity"]

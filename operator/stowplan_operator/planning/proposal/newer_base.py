@@ -83,11 +83,14 @@ class NewerBase:
         """
         found: dict[Key, Object | None] = {}
         for key in self._resized:
-            differences = []
-            if key not in self._live and key not in self._edits:
-                older, differences = None, ["all of it"]
-            elif key in self._live:
+            older: Object | None
+            if key in self._live:
                 older, differences = self._with_live_sizes(key, recorded)
+            elif key in self._edits:
+                # It is applied whole anyway.
+                continue
+            else:
+                older, differences = None, ["all of it"]
             if differences and self._is_deployed(key):
                 found[key] = older
                 lacking = f"the snapshot lacks what {Term.BASE} has for {key} ({', '.join(differences)})"
