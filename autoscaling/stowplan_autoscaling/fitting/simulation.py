@@ -28,6 +28,8 @@ from stowplan_autoscaling.loading.dumps.rebuilding import LACKING
 from stowplan_autoscaling.loading.dumps.taken_at import taken_at
 from stowplan_autoscaling.loading.load import LoadedSimulation, load_simulation
 from stowplan_autoscaling.loading.manager_flags import manager_settings
+from stowplan_autoscaling.loading.manifests import is_dumped
+from stowplan_autoscaling.loading.owners import template_in
 from stowplan_autoscaling.loading.pool_objects import is_pool_kind
 from stowplan_autoscaling.loading.pools.assumed import POOL_FILE, editable_pool
 from stowplan_autoscaling.loading.schedulers.running import snapshot_data
@@ -397,7 +399,7 @@ def _check_nodes(objects: Sequence[Object], source: str) -> None:
     if "nodes" in snapshot_data(objects).get(FORBIDDEN, "").split(","):
         raise InputError(source, "", "", f"RBAC forbade listing its nodes: {BIND_READER_ROLE}")
     has_pool = any(is_pool_kind(value["kind"], value.get("apiVersion", "")) for value in objects)
-    if not has_pool or any(map(_runs_on_nodes, objects)):
+    if not has_pool or _leaves_out_nodes(objects):
         message = (
             "has no nodes, which `kubectl get all` and `kubectl get pods` leave out. Take a whole snapshot with "
             "`stowplan snapshot cluster.json`; or put this file into a folder, add the output of "
@@ -407,13 +409,13 @@ def _check_nodes(objects: Sequence[Object], source: str) -> None:
         raise InputError(source, "", "", message)
 
 
-def _runs_on_nodes(value: Object) -> bool:
-    """Return whether a dumped pod or workload shows that its cluster has nodes."""
-    if not dig(value, "metadata", "uid"):
-        return False
-    if value["kind"] == "Pod":
-        return bool(dig(value, "spec", "nodeName")) and dig(value, "status", "phase") not in {"Succeeded", "Failed"}
-    return any(dig(value, "status", count) for count in ("readyReplicas", "availableReplicas", "numberReady"))
+def _leaves_out_nodes(objects: Sequence[Object]) -> bool:
+    """Return whether dumped workloads should run. In a cluster that really has no node, their pods are Pending."""
+    workloads = [value for value in objects if template_in(value) and is_dumped(value)]
+    pods = [value for value in workloads if value["kind"] == "Pod"]
+    if active := [pod for pod in pods if dig(pod, "status", "phase") not in {"Succeeded", "Failed"}]:
+        return any(dig(pod, "spec", "nodeName") for pod in active)
+    return any(dig(workload, "spec", "replicas") for workload in workloads)
 
 
 def _hpa_spec(sync_period: str | None) -> dict[str, Any]:

@@ -259,7 +259,11 @@ GAP_CODES: Final[Mapping[str, GapCode]] = {
     ),
     "pool-maximum-unknown": GapCode("The change grows a node group whose maximum RBAC hid", bears_on="Always"),
     "check-skipped": GapCode("A needed check left no record", remedy="report this as a bug", bears_on="Always"),
-    "kind-forbidden": GapCode("RBAC forbade [listing a kind](../snapshot.md#what-it-reads)", remedy=BIND_READER_ROLE),
+    "kind-forbidden": GapCode(
+        "RBAC forbade [listing a kind](../snapshot.md#what-it-reads)",
+        remedy=BIND_READER_ROLE,
+        brief="the snapshot lacks kinds that RBAC forbade listing",
+    ),
     "kind-unlisted": GapCode(
         "The API server [failed to list a kind](../snapshot.md#what-it-reads), as it does without the kind's "
         "conversion webhook",

@@ -43,9 +43,10 @@ def test_a_wildcard_for_the_names_of_pods_finds_their_group(name, matches):
     assert is_of_group({"workload": "Pod hub/jupyter"}, wanted.kind, wanted.namespace, wanted.name) == matches
 
 
-def test_a_dump_without_its_nodes_is_refused_even_with_a_pool(tmp_path):
+@pytest.mark.parametrize("left_out", [{"Node"}, {"Node", "Pod"}])
+def test_a_dump_without_its_nodes_is_refused_even_with_a_pool(tmp_path, left_out):
     cluster = Cluster(3).deployment("web", 3)
-    cluster.items[:] = [value for value in cluster.items if value["kind"] != "Node"]
+    cluster.items[:] = [value for value in cluster.items if value["kind"] not in left_out]
     pool = {"metadata": {"name": "main"}, "spec": {"template": {"spec": {"requirements": []}}}}
     cluster.add({"apiVersion": "karpenter.sh/v1", "kind": "NodePool", **pool})
     assert "has no nodes" in plan(tmp_path, cluster, "--quick", code=2)
