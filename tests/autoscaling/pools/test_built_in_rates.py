@@ -141,6 +141,12 @@ def test_a_pool_of_the_simulation_may_name_a_type_of_the_table(tmp_path):
     assert families(load(tmp_path, deployment(), catalog="", nodePools=pools)) == {"n4"}
 
 
+def test_a_named_family_with_a_guessed_price_does_not_replace_the_one_that_runs(tmp_path):
+    loaded = load(tmp_path, node_pool(needs(AWS + "family", "In", "m5", "m7gn")), dumped_node(), catalog="")
+    assert families(loaded) == {"m5"}
+    assert "m7gn.large" in loaded.pools[0].last_resort
+
+
 def test_no_pod_changes_what_a_pool_offers(tmp_path):
     web = deployment()
     web["spec"]["template"]["spec"]["nodeSelector"] = {ARCH: "arm64"}

@@ -1,8 +1,11 @@
 """What `plan` says of another instance type when it is given no prices."""
 
+import json
+
 import pytest
 
-from autoscaling.pools.objects import dumped_node, simulation
+from autoscaling.cosim.scenes import deployment
+from autoscaling.pools.objects import AWS, ON_DEMAND, dumped, dumped_node, needs, node_pool, simulation
 from support.commands import invoke
 from support.priced_clusters import EKS, GKE, grouped
 from support.simulations import write
@@ -46,3 +49,21 @@ def test_stated_prices_in_place_of_estimates_are_no_saving(tmp_path):
     text = " ".join(result.output.split())
     assert "The cost is not known, because only one side states a price for m5.large" in text
     assert "saves" not in text.lower()
+
+
+@pytest.mark.parametrize(
+    ("requirement", "requests", "words"),
+    [
+        (needs(AWS + "network-bandwidth", "Gt", "500"), {"cpu": "6"}, "network-bandwidth, which is not known for"),
+        (needs(AWS + "family", "In", "m5", "x2idn"), {"memory": "900Gi"}, "the built-in instance types lack x2idn"),
+    ],
+)
+def test_a_pod_that_needs_what_the_table_lacks_is_not_evaluated(tmp_path, requirement, requests, words):
+    objects = [dumped(node_pool(ON_DEMAND, requirement)), dumped_node()]
+    (tmp_path / "cluster.json").write_text(json.dumps({"apiVersion": "v1", "kind": "List", "items": objects}))
+    (tmp_path / "web.json").write_text(json.dumps(deployment(replicas=1, resources={"requests": requests})))
+    inputs = "--snapshot", tmp_path / "cluster.json", "-f", tmp_path / "web.json", "--results", tmp_path / "out"
+    text = " ".join(invoke("plan", *inputs, "--no-prometheus", "--seeds=1", "-j1", "--no-report").stdout.split())
+    assert text.startswith("Not evaluated")
+    assert words in text
+    assert "name a catalog with --catalog" in text

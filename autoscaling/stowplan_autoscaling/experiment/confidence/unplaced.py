@@ -19,6 +19,7 @@ from stowplan_autoscaling.results.findings.causes.traits import Trait
 from stowplan_autoscaling.results.findings.wording import has_trait
 from stowplan_autoscaling.results.survey import read_symptoms
 from stowplan_autoscaling.spec.gaps import SupplyGap, caused_by, new_gap, unplaced_gap
+from stowplan_autoscaling.spec.option_terms import terms_of
 from stowplan_autoscaling.spec.recording import Gap
 
 if TYPE_CHECKING:
@@ -109,7 +110,9 @@ def _unchecked_type_gaps(plan: Plan, candidate: str, runs: Mapping[Cell, Measure
         if rise >= min(offer.price for offer in machine.offers) / 2:
             label = pool.unchecked_labels[machine.name]
             reason = f"NodePool {pool.name} requires {label}, which is not known for {machine.name}"
-            yield new_gap("type-not-known", reason, bears_on="Always")
+            with terms_of(plan.first.simulation):
+                gap = new_gap("type-not-known", reason, bears_on="Always")
+            yield gap
 
 
 def _least_nodes(pool: Pool) -> int:

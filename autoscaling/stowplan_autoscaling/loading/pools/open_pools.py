@@ -31,6 +31,7 @@ class OpenPool:
     def __init__(self, cloud: Cloud, types: InstanceTypes, allowed: Filter) -> None:
         self._types = types
         self._allowed = allowed
+        self._guessed: list[str] = []
         self._groups: dict[str, list[Family]] = {}
         for family in cloud_rates()[cloud].families:
             self._groups.setdefault(family.group, []).append(family)
@@ -41,6 +42,11 @@ class OpenPool:
         for unknown in sorted({family_name(name) for name in own if family_of_type(name) is None}):
             names += self._types.assume(filter(None, map(inferred, names_in_family(unknown))))
         names = self._allowed([*own, *names])
+        if running := {family_name(name) for name in names if self._types.is_in_use(name)}:
+            # A named family that the table lacks has a guessed price, and may not even exist.
+            guessed = [name for name in names if family_of_type(name) is None and family_name(name) not in running]
+            self._guessed = allowed_before(guessed) if allowed_before else guessed
+            names = [name for name in names if name not in self._guessed]
         if not names:
             more = list(self._widely_sold(with_gpus=False)) or list(self._widely_sold(with_gpus=True))
             names = self._allowed(self._types.names)
@@ -59,7 +65,8 @@ class OpenPool:
 
     def with_last_resort(self, pool: Pool, machines: Callable[[Sequence[str]], tuple[MachineType, ...]]) -> Pool:
         """Return the pool with all other types that it allows, from the table and from the cluster's nodes."""
-        names = {name for families in self._groups.values() for name in self._names(families)} | {*self._types.names}
+        names = {name for families in self._groups.values() for name in self._names(families)}
+        names.update(self._types.names, self._guessed)
         others = machines(self._allowed(names - {machine.name for machine in pool.types}))
         factor = _BESIDE_GPUS if any(map(self._has_gpus, pool.types)) else _LAST_RESORT
         # The smallest types cost so little that no factor alone keeps a small pod on the pool's own.
