@@ -4,6 +4,7 @@ import hashlib
 import re
 
 RELEASED = {
+    "0.13.0": "8922e2a8400a",
     "0.12.0": "d5c96f3232c1",
     "0.11.0": "5f067ce7240e",
     "0.10.0": "f01d631ae846",
