@@ -1,4 +1,4 @@
-"""`plan --base`: a pull request is judged by what it changes, whatever the cluster has drifted to."""
+"""`plan --base`: a pull request is judged by what it changes, and by the sizes that Git has for those objects."""
 
 import json
 from concurrent.futures import ThreadPoolExecutor
@@ -18,6 +18,7 @@ from stowplan_operator.planning import plan, prepared, statuses_of, tripped
 from support.pull_requests import CHART, CLASS, CONFIG, HPA, workload
 
 APP = "spec.template.spec.containers[app]"
+CPU = f"{APP}.resources.requests.cpu"
 USED = {"name": "cpu", "current": {"averageUtilization": 80, "averageValue": "800m"}}
 HPA_STATUS = {"currentReplicas": 2, "desiredReplicas": 2, "currentMetrics": [{"type": "Resource", "resource": USED}]}
 
@@ -39,15 +40,15 @@ BASE = {"replicas": 1, "labels": {"team": "a"}}
     ("edit", "changed"),
     [
         ({}, []),
-        ({"image": "app:2", "replicas": 2}, ["spec.replicas", f"{APP}.image"]),
-        ({"cpu": "500m"}, [f"{APP}.resources.requests.cpu"]),
-        ({"cpu": "2"}, []),
-        ({"replicas": 2}, ["spec.replicas"]),
-        ({"labels": None, "replicas": 2}, ["metadata.labels.team", "spec.replicas"]),
-        ({"strategy": {"type": "Recreate"}}, ["spec.strategy.type"]),
+        ({"image": "app:2", "replicas": 2}, ["spec.replicas", f"{APP}.image", CPU]),
+        ({"cpu": "500m"}, ["spec.replicas", CPU]),
+        ({"cpu": "2"}, ["spec.replicas"]),
+        ({"cpu": "2", "replicas": 3}, []),
+        ({"labels": None, "replicas": 2}, ["metadata.labels.team", "spec.replicas", CPU]),
+        ({"strategy": {"type": "Recreate"}}, ["spec.replicas", "spec.strategy.type", CPU]),
     ],
 )
-def test_only_the_edited_fields_reach_the_cluster(write, edit, changed):
+def test_only_the_edited_fields_and_the_sizes_reach_the_cluster(write, edit, changed):
     arguments = write([DRIFTED], [workload(**BASE), CHART], [CHART, workload(**BASE | edit)])
     assert changes(arguments) == (changed, [])
 
@@ -55,7 +56,7 @@ def test_only_the_edited_fields_reach_the_cluster(write, edit, changed):
 def test_a_field_that_the_pull_request_removes_leaves_the_cluster(write):
     unsized = workload(**BASE)
     del unsized["spec"]["template"]["spec"]["containers"][0]["resources"]["requests"]["cpu"]
-    assert changes(write([DRIFTED], [workload(**BASE)], [unsized]))[0] == [f"{APP}.resources.requests.cpu"]
+    assert changes(write([DRIFTED], [workload(**BASE)], [unsized]))[0] == ["spec.replicas", CPU]
 
 
 @pytest.mark.parametrize(
@@ -173,13 +174,17 @@ def test_a_directory_holds_one_change_at_a_time(write, tmp_path):
 
 @pytest.mark.parametrize(
     ("resource", "bears_on"),
-    [("horizontalpodautoscalers.autoscaling", "Any"), ("csinodes,resourcequotas", "Any"), ("csinodes", "Nothing")],
+    [
+        ("horizontalpodautoscalers.autoscaling", ["Any"]),
+        ("csinodes,resourcequotas", ["Any", "Nothing"]),
+        ("csinodes", ["Nothing"]),
+    ],
 )
 def test_a_forbidden_kind_is_a_gap_that_blocks_if_it_could_hide_harm(write, resource, bears_on):
     note = {**CONFIG, "metadata": {"name": SNAPSHOT}, "data": {FORBIDDEN: resource}}
     with prepared(*write([workload(), note], [], [workload(cpu="2")])) as written:
         gaps = plan_of(written.source).first.gaps
-    assert [gap.bears_on for gap in gaps if gap.code == "kind-forbidden"] == [bears_on]
+    assert [gap.bears_on for gap in gaps if gap.code == "kind-forbidden"] == bears_on
 
 
 def test_a_misspelt_condition_passes_nothing():

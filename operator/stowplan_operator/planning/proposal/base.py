@@ -1,6 +1,7 @@
 """Apply the difference between two versions of a manifest to the cluster's object.
 
-This is the three-way merge of `plan --base`. Where the cluster has drifted from the base, the drift stays.
+This is the three-way merge of `plan --base`. Where the cluster has drifted from the base, the drift stays,
+apart from the sizes that `newer_base` has made a part of the change.
 """
 
 from __future__ import annotations
