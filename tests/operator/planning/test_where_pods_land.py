@@ -92,3 +92,15 @@ def test_the_step_for_profiles_without_pods_says_how_to_route_some(tmp_path):
     step = ask(tmp_path, Cluster(2).deployment("web", 2), change).partition("Next:")[2]
     assert "No pod uses one" in step
     assert "--scheduler-for" in step
+
+
+@pytest.mark.parametrize(
+    ("scoring", "step"), [("MostAllocated", "nothing to apply"), ("LeastAllocated", "--autoscaling-profile balanced")]
+)
+def test_a_gke_cluster_that_packs_already_gets_no_file_to_apply(tmp_path, scoring, step):
+    cluster, _ = packed_gpus()
+    for node in cluster.of("Node"):
+        node["metadata"]["labels"][GKE] = "main"
+    for pod in cluster.of("Pod"):
+        pod["spec"]["schedulerName"] = "gke.io/optimize-utilization-scheduler"
+    assert step in plan(tmp_path, cluster, "-q", f"--set=scheduler/default:scoring={scoring}").partition("Next:")[2]

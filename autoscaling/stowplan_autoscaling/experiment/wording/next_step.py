@@ -168,7 +168,9 @@ def _is_scoring_without_gain(subject: Subject, diff: Sequence[ObjectChange]) -> 
 
 def _to_apply(subject: Subject, asked: Asked, *, is_alone: bool) -> tuple[str, str]:
     report, name = subject.report, subject.candidate.name
-    if report.review is not None and not report.seeds and not report.review.diff_of(name):
+    # Only a run shows that a --set repeats what the provider does, as packing under GKE's optimize-utilization does.
+    is_set_already = name in asked.patches and not asked.files and not subject.candidate.changes
+    if report.review is not None and (is_set_already or not report.seeds) and not report.review.diff_of(name):
         return "there is nothing to apply", ""
     if is_alone and (test := untested_setting(subject)):
         if any(found.trial == "fixed" for found in subject.remaining()):
