@@ -6,6 +6,7 @@ from typing import Final
 
 from stowplan_autoscaling.cluster.pods import ClusterPod
 from stowplan_scheduler.defaulting import DEFAULT_SCHEDULER_NAME
+from stowplan_scheduler.objects import Pod
 
 OPT_OUT_LABEL: Final = "stowplan.io/route"
 CRITICAL_CLASSES: Final = ("system-node-critical", "system-cluster-critical")
@@ -17,7 +18,14 @@ def is_routable(pod: ClusterPod) -> bool:
         not pod.created
         and not pod.spec.node_name
         and pod.spec.scheduler_name in {"", DEFAULT_SCHEDULER_NAME}
-        and pod.spec.priority_class_name not in CRITICAL_CLASSES
-        and pod.metadata.labels.get(OPT_OUT_LABEL) != "false"
-        and all(owner.kind != "DaemonSet" for owner in pod.metadata.owner_references)
+        and not is_exempt(pod)
+    )
+
+
+def is_exempt(pod: Pod) -> bool:
+    """Return whether the policy leaves such a pod to kube-scheduler in any namespace."""
+    return (
+        pod.spec.priority_class_name in CRITICAL_CLASSES
+        or pod.metadata.labels.get(OPT_OUT_LABEL) == "false"
+        or any(owner.kind == "DaemonSet" for owner in pod.metadata.owner_references)
     )

@@ -6,7 +6,7 @@ kubernetes-sigs/cluster-autoscaler.
 
 from __future__ import annotations
 
-from collections.abc import Sequence
+from collections.abc import Mapping, Sequence
 from typing import Final
 
 from stowplan_scheduler.config import KubeSchedulerConfiguration, default_configuration, effective_profiles
@@ -38,9 +38,16 @@ class NoNominations:
         return ()
 
 
-def filter_profile(config: KubeSchedulerConfiguration | None, stores: Stores, *, sees_devices: bool = True) -> Profile:
+def filter_profile(
+    config: KubeSchedulerConfiguration | None,
+    stores: Stores,
+    *,
+    sees_devices: bool = True,
+    args: Mapping[str, object] | None = None,
+) -> Profile:
     """A profile that only filters, with the plugins of the one profile of `config` (None: the default one).
 
+    `args` replaces the args of plugins, by their names.
     Raises ProfileCountError for several profiles, ConfigurationError for plugins that do not exist in-tree.
     """
     effective = effective_profiles(config or default_configuration())
@@ -52,9 +59,10 @@ def filter_profile(config: KubeSchedulerConfiguration | None, stores: Stores, *,
         points = {
             point: tuple(name for name in names if name != SnapshotDevices.name) for point, names in points.items()
         }
+    args = {**found.args, **(args or {})}
     handle = PluginHandle(stores)
     plugins: dict[str, Plugin] = {}
     for name in dict.fromkeys(name for listed in points.values() for name in listed):
         is_devices = name == SnapshotDevices.name
-        plugins[name] = SnapshotDevices(stores) if is_devices else IN_TREE[name](found.args.get(name), handle)
+        plugins[name] = SnapshotDevices(stores) if is_devices else IN_TREE[name](args.get(name), handle)
     return Profile(found.scheduler_name, points, plugins, {}, 100)

@@ -84,6 +84,8 @@ class ClusterSnapshot:
     def __init__(self, profile: Profile, stores: Stores | None = None) -> None:
         """An empty cluster, filtered by `profile`."""
         self.profile = profile
+        self.profile_of: Callable[[PodInfo], Profile | None] = lambda _: None
+        """Return the filters of a pod that has others than `profile`. Upstream has one profile for all pods."""
         self.cluster = Cluster(stores)
         self.known = KnownFits(self.cluster.stores)
         self.last_match = 0
@@ -284,12 +286,13 @@ class ClusterSnapshot:
     def search(self, pod: PodInfo) -> tuple[Search, PreFilterOutcome]:
         """PreFilter, and a search over the nodes as they are. Raises SchedulingError for a pod that breaks a rule."""
         self._flush()
-        return self.profile.search(pod, CycleState(), self.cluster, _NO_NOMINATIONS)
+        return (self.profile_of(pod) or self.profile).search(pod, CycleState(), self.cluster, _NO_NOMINATIONS)
 
     def check(self, pod: PodInfo, name: str) -> Status:
         """Whether a pod fits on a node; otherwise the first objection."""
         info = self._infos[name]
-        if self.known.fits(pod, info):
+        own_profile = self.profile_of(pod)
+        if own_profile is None and self.known.fits(pod, info):
             return SUCCESS
         try:
             search, outcome = self.search(pod)
@@ -302,8 +305,9 @@ class ClusterSnapshot:
         row = self.cluster.table.row_of[name]
         verdict = int(search.verdicts(np.array([row], np.intp))[0])
         if verdict:
-            return self.profile.status(verdict)
-        self.known.passed(search, info)
+            return (own_profile or self.profile).status(verdict)
+        if own_profile is None:
+            self.known.passed(search, info)
         return SUCCESS
 
     def schedule(self, pod: PodInfo, name: str) -> Status:

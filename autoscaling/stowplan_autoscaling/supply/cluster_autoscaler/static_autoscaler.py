@@ -56,6 +56,8 @@ MAX_DELETION_TIME: Final = 5 * MINUTE
 class StaticAutoscaler:
     """See the module."""
 
+    snapshot_type = ClusterSnapshot
+
     def __init__(
         self,
         options: AutoscalingOptions,
@@ -74,7 +76,7 @@ class StaticAutoscaler:
         self._taints = TaintConfig(options)
         stores = observation.stores
         profile = filter_profile(scheduler_config, stores, sees_devices=options.enable_dynamic_resource_allocation)
-        self.snapshot = ClusterSnapshot(profile, stores)
+        self.snapshot = self.snapshot_type(profile, stores)
         self.cluster_state = ClusterStateRegistry(options, self.table, self._config)
         self._templates = TemplateProvider(options, self._taints)
         self._pending = PendingPods(options)

@@ -174,7 +174,7 @@ class TemplateProvider:
             node = replace(node, metadata=replace(node.metadata, labels=labels))
             return self._make(observation, node, pods, group.id, force=True)
 
-        return self._keep(group.id, (group, observation.daemon_sets), make)
+        return self._keep(group.id, (group.template, *group.template_pods, observation.daemon_sets), make)
 
     def _keep(self, group_id: str, key: tuple[object, ...], make: Callable[[], TemplateNode]) -> TemplateNode:
         """The template made of the same objects the last time, or a new one."""

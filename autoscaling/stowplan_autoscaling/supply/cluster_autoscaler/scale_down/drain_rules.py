@@ -22,7 +22,7 @@ Follows pkg/simulator/drain.go and pkg/simulator/drainability/rules of kubernete
 
 from __future__ import annotations
 
-from collections.abc import Iterable, Mapping
+from collections.abc import Callable, Iterable, Mapping
 from dataclasses import dataclass, field
 from enum import Enum, auto
 from typing import Final
@@ -93,6 +93,8 @@ class DrainRules:
     def __init__(self, options: AutoscalingOptions, observation: Observation) -> None:
         self._options = options
         self._observation = observation
+        self.further_rule: Callable[[PodInfo], str] | None = None
+        """Return why a pod that may go by upstream's rules blocks all the same, or an empty string."""
 
     def pods_to_move(
         self, pods: Iterable[PodInfo], budgets: RemainingBudgets, now: int, *, check_owners: bool = True
@@ -102,6 +104,8 @@ class DrainRules:
         found = PodsToMove()
         for pod in pods:
             outcome, reason = self._judge(pod, budgets, owners, now, found)
+            if outcome is Outcome.MOVE and self.further_rule is not None and (reason := self.further_rule(pod)):
+                outcome = Outcome.BLOCK
             if outcome is Outcome.BLOCK:
                 found.blocking, found.reason = pod, reason
                 return found

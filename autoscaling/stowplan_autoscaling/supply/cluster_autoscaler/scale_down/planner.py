@@ -7,14 +7,14 @@ short while ago: upstream's list of them is always empty.
 
 from __future__ import annotations
 
-from collections.abc import Sequence
+from collections.abc import Callable, Sequence
 
 from stowplan_autoscaling.supply.cluster_autoscaler.decisions import Unremovable
 from stowplan_autoscaling.supply.cluster_autoscaler.node_groups import GroupConfig, GroupTable, NodeGroup
 from stowplan_autoscaling.supply.cluster_autoscaler.observation import Observation, ObservedNode
 from stowplan_autoscaling.supply.cluster_autoscaler.options import AutoscalingOptions
 from stowplan_autoscaling.supply.cluster_autoscaler.quotas import QuotaTracker
-from stowplan_autoscaling.supply.cluster_autoscaler.snapshot import ClusterSnapshot
+from stowplan_autoscaling.supply.cluster_autoscaler.snapshot import ClusterSnapshot, NodeFilter
 
 from . import reasons
 from .actuator import ActuationStatus
@@ -45,6 +45,8 @@ class Planner:
         utilization = UtilizationRule(observation, ignore_mirrors=options.ignore_mirror_pods_utilization)
         self._eligibility = EligibilityChecker(options, table, config, snapshot, utilization)
         self._simulator = RemovalSimulator(snapshot, rules, observation)
+        self.room_for: Callable[[str], NodeFilter | None] = lambda _: None
+        """Return the only nodes to which the pods of a node may move. Upstream allows all."""
         self.unneeded = UnneededNodes(table, config)
         self.unremovable: dict[str, Unremovable] = {}
         self.utilization: dict[str, float] = {}
@@ -110,6 +112,7 @@ class Planner:
         for name in eligible:
             if len(removable) - atomic >= limit:
                 break
+            places.within = self.room_for(name)
             removal = self._simulator.simulate(name, places, budgets, now)
             if removal.moves.until is not None:
                 self._until = min(removal.moves.until, self._until or removal.moves.until)

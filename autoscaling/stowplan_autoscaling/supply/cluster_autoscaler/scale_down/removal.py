@@ -26,10 +26,14 @@ class Destinations(NodeFilter):
     """Nodes to which pods may move; `leaving` is the node that they come from."""
 
     def __init__(self, names: set[str]) -> None:
-        super().__init__(lambda name: name in names and name != self.leaving)
+        super().__init__(self._allows)
         self._names = names
         self._all = NodeFilter(names.__contains__)
         self.leaving = ""
+        self.within: NodeFilter | None = None
+
+    def _allows(self, name: str) -> bool:
+        return name in self._names and name != self.leaving and (self.within is None or self.within.allows(name))
 
     def discard(self, name: str) -> None:
         """A node will be gone; its row goes with it, so the rows need not be looked up again."""
@@ -38,6 +42,8 @@ class Destinations(NodeFilter):
     def mask(self, table: NodeTable) -> Bools:
         """One flag per row."""
         mask = self._all.mask(table)
+        if self.within is not None:
+            mask = mask & self.within.mask(table)
         row = table.row_of.get(self.leaving)
         if row is not None and mask[row]:
             mask = mask.copy()
