@@ -93,8 +93,6 @@ spec:
           spec:
             description: The pool.
             type: object
-            required:
-            - machines
             properties:
               mode:
                 description: Recommend only reports what it would do. Scale sets the replicas of `target`. Kwok creates and
@@ -174,9 +172,10 @@ spec:
                     default: 15m
                 default: {}
               machines:
-                description: Instance types for the pool's nodes. The Cluster Autoscaler takes one per pool. In mode Recommend,
-                  a type without cpu or memory gets its capacity from existing nodes. The other modes require both. The operator
-                  reads no catalog or price book for a pool, so a type without a price gets an estimate.
+                description: Instance types that the pool may add. Modes Scale and Kwok require exactly one, with cpu and
+                  memory. Mode Recommend takes from the pool's nodes whatever is left out, even the whole list. Write a price
+                  in quotes, such as "0.192". The operator reads no catalog or price book for a pool, so a type without a
+                  price gets an estimate.
                 type: array
                 items:
                   description: A kind of machine.
@@ -279,7 +278,6 @@ spec:
                       minLength: 1
                       default: linux
                 maxItems: 256
-                minItems: 1
                 x-kubernetes-list-type: map
                 x-kubernetes-list-map-keys:
                 - name
@@ -297,22 +295,21 @@ spec:
                 - on-demand
                 x-kubernetes-list-type: atomic
               zones:
-                description: 'Zones to launch instances in. Empty: no zone label, or zone-a with Karpenter.'
+                description: 'Zones of new nodes. Empty: those of the pool''s nodes. In mode Scale, the target chooses.'
                 type: array
                 items:
                   type: string
                 maxItems: 16
                 x-kubernetes-list-type: atomic
               min:
-                description: Minimum number of nodes. Must be 0 with Karpenter, which has no minimum.
+                description: Minimum number of nodes.
                 type: integer
                 maximum: 100000
                 minimum: 0
                 default: 0
                 format: int32
               max:
-                description: 'Maximum number of nodes. Absent: as many as the limits allow (Cluster Autoscaler: 1000). As
-                  upstream, Karpenter checks it only between provisioning rounds, so one round can exceed it.'
+                description: 'Maximum number of nodes. Absent: 1000.'
                 type: integer
                 maximum: 100000
                 minimum: 0
@@ -398,7 +395,7 @@ spec:
                 default: 0
                 format: int32
               limits:
-                description: Maximum total resources of the pool's nodes (Karpenter's limits).
+                description: Maximum total resources of the pool's nodes.
                 type: object
                 additionalProperties:
                   anyOf:
@@ -485,7 +482,7 @@ spec:
                     pattern: ^(0|(([0-9]+(\.[0-9]*)?|\.[0-9]+)(h|ms|us|µs|μs|ns|m|s))+)$
                 default: {}
               priority:
-                description: 'For the priority expander of the Cluster Autoscaler: pools of the highest value first.'
+                description: Of several pools that fit a pod, the one with the highest value grows.
                 type: integer
                 maximum: 1000000
                 minimum: 0
@@ -648,6 +645,9 @@ spec:
             - rule: '!has(self.mode) || self.mode != ''Scale'' || has(self.target)'
               message: target is required in mode Scale
               fieldPath: .target
+            - rule: '!has(self.mode) || self.mode == ''Recommend'' || (has(self.machines) && size(self.machines) > 0)'
+              message: machines is required in modes Scale and Kwok
+              fieldPath: .machines
           status:
             description: What the pool has and does.
             type: object

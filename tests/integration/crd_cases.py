@@ -267,6 +267,14 @@ def _node_pool_cases() -> Iterator[Case]:
         accepts=({"mode": "Scale", "target": target}, {"target": target}, {"mode": "Kwok"}),
         refuses=({"mode": "Scale"},),
     )
+    yield Case(
+        kind=POOL,
+        at="spec",
+        message="machines is required in modes Scale and Kwok",
+        field="spec.machines",
+        accepts=({"machines": []}, {"mode": "Kwok"}),
+        refuses=({"mode": "Kwok", "machines": []}, {"mode": "Scale", "target": target, "machines": []}),
+    )
     restricted = "labels for a node's instance type, zone or pool cannot be set"
     for at, field in (("spec.labels", "spec.labels"), ("spec.machines[].labels", "spec.machines[0].labels")):
 

@@ -20,6 +20,7 @@ from stowplan_operator.api.store import ObjectStore
 from stowplan_operator.pools.controller import PoolController
 from stowplan_operator.pools.settings import AllowedTarget, PoolSettings
 from stowplan_operator.pools.view import KINDS, ClusterView
+from stowplan_operator.pools.workers import NO_PROFILES
 from stowplan_scheduler.timestamps import format_time
 
 SECOND = 10**9
@@ -66,6 +67,11 @@ class World:
         """The resources that an access review denies, such as machinedeployments/scale."""
         self.is_cluster_api_running = True
         self.demand = 0
+        self.step = 1
+        self.profiles = NO_PROFILES
+        self.others = {
+            "ReplicaSet": {"app": {"metadata": {"namespace": "shop", "name": "app", "resourceVersion": "1"}}}
+        }
         self.boot = 25
         self.paused = None
         self.refuses_evictions = False
@@ -123,14 +129,14 @@ class World:
         """Returns whether `until` came true."""
 
         async def turn():
-            for _ in range(seconds):
-                self.now += SECOND
+            for _ in range(0, seconds, self.step):
+                self.now += self.step * SECOND
                 self._tick()
                 if self.now >= self.due:
                     self._deliver()
                     try:
                         self.due = self.now + await self.controller.scan(
-                            [*self.pools.values()], self.now, queued=queued
+                            [*self.pools.values()], self.now, queued=queued, profiles=self.profiles
                         )
                     except Killed:
                         self.restart()
@@ -154,6 +160,9 @@ class World:
         for node in self.nodes.values():
             if "conditions" not in node["status"] and node["born"] + self.boot * SECOND <= self.now:
                 self.touch(node)["status"]["conditions"] = READY
+        self._run_pods()
+
+    def _run_pods(self):
         owner = {"apiVersion": "apps/v1", "kind": "ReplicaSet", "name": "app", "controller": True}
         while len(self.pods) < self.demand:
             meta = {"namespace": "shop", "name": f"pod-{next(self.numbers)}", "ownerReferences": [owner]}
@@ -178,7 +187,7 @@ class World:
                 self.nodes.pop(name, None)
             elif "status" not in machine and machine["born"] + self.boot * SECOND <= self.now:
                 machine |= {"spec": {"providerID": f"test://{name}"}, "status": {"nodeRef": {"name": name}}}
-                self.add_node(name, {"team": "a"})
+                self._register(name)
         surplus = len(self.machines) - self.scale["spec"]["replicas"]
         for _ in range(-surplus):
             self.launched.append(f"machine-{next(self.numbers)}")
@@ -189,13 +198,15 @@ class World:
             assert not self.pods_on(name), f"{name} is deleted with pods on it"
             self.machines[name]["metadata"]["deletionTimestamp"] = format_time(self.now)
 
+    def _register(self, name):
+        self.add_node(name, {"team": "a"})
+
     def marks(self, name):
         return self.machines[name]["metadata"]["annotations"]
 
     def _deliver(self):
         """A new operator lists; after that each watch may lag on its own."""
-        owners = {"app": {"metadata": {"namespace": "shop", "name": "app", "resourceVersion": "1"}}}
-        for kind, objects in (("ReplicaSet", owners), ("Node", self.nodes), ("Pod", self.pods)):
+        for kind, objects in (*self.others.items(), ("Node", self.nodes), ("Pod", self.pods)):
             if kind not in self.stores or self.rng.random() >= self.lag:
                 found = msgspec.convert(deepcopy(list(objects.values())), list[TYPES[kind]])
                 changes = self.stores.setdefault(kind, ObjectStore()).replace(found, str(self.version))

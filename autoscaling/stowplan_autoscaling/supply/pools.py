@@ -6,10 +6,11 @@ from __future__ import annotations
 
 from collections.abc import Iterable, Mapping
 from dataclasses import dataclass, field, replace
-from typing import TYPE_CHECKING, Final, NamedTuple
+from typing import TYPE_CHECKING, Final, Literal, NamedTuple
 
 from stowplan_autoscaling.cluster.admission.chain import NOT_READY
 from stowplan_autoscaling.cluster.objects.nodes import Node
+from stowplan_autoscaling.ecosystem.clouds import spot_labels
 from stowplan_scheduler.names import ZONE_LABEL
 from stowplan_scheduler.objects import NodeCondition, NodeSpec, NodeStatus, ObjectMeta, Pod, Taint
 
@@ -32,6 +33,28 @@ ARCH_LABEL: Final = "kubernetes.io/arch"
 OS_LABEL: Final = "kubernetes.io/os"
 WINDOWS_ONLY: Final = "stowplan.io/windows-only"
 """The taint of a Windows pool in a simulation whose pods all need Linux."""
+KWOK_KEY: Final = "kwok.x-k8s.io/node"
+"""With the value "fake", this is the annotation by which kwok finds its nodes, and their taint."""
+_SPOT_LABELS: Final = ((CAPACITY_TYPE_LABEL, SPOT), *spot_labels())
+
+
+def capacity_type_of(labels: Mapping[str, str]) -> str:
+    """Return whether a node is a spot or an on-demand instance, by the label of Karpenter or of any cloud."""
+    for key, value in _SPOT_LABELS:
+        if labels.get(key) == value:
+            return SPOT
+    return ON_DEMAND
+
+
+@dataclass(frozen=True, slots=True, kw_only=True)
+class Operation:
+    """How the operator runs a stowplan.io NodePool."""
+
+    mode: Literal["Recommend", "Scale", "Kwok"]
+    limits: Mapping[str, str] = field(default_factory=dict)
+    node_selector: Mapping[str, str] = field(default_factory=dict)
+    launches_peers: bool = False
+    """Whether a simulated target launches nodes like those that it has, and not those that the spec describes."""
 
 
 class Offer(NamedTuple):
@@ -94,6 +117,8 @@ class Pool:
     """The mirror pods of each new node. The name of the node is appended to theirs."""
     agent_taints: Mapping[str, Taint] = field(default_factory=dict)
     """By the key of a DaemonSet: the taint that a new node has until its pod there is ready."""
+    operation: Operation | None = None
+    """Only a stowplan.io NodePool that the operator runs has this."""
     taints: tuple[Taint, ...] = field(init=False)
     """Those of every node."""
     startup_taints: tuple[Taint, ...] = field(init=False)

@@ -121,7 +121,7 @@ metadata:
     app.kubernetes.io/name: stowplan-operator
 rules:
 - apiGroups: [""]
-  resources: [namespaces, nodes, persistentvolumeclaims, persistentvolumes, pods, replicationcontrollers]
+  resources: [namespaces, nodes, persistentvolumeclaims, persistentvolumes, pods, replicationcontrollers, services]
   verbs: [list, watch]
 - apiGroups: [apps]
   resources: [daemonsets, replicasets, statefulsets]
@@ -131,6 +131,9 @@ rules:
   verbs: [list, watch]
 - apiGroups: [policy]
   resources: [poddisruptionbudgets]
+  verbs: [list, watch]
+- apiGroups: [scheduling.x-k8s.io]
+  resources: [podgroups]
   verbs: [list, watch]
 - apiGroups: [storage.k8s.io]
   resources: [csidrivers, csinodes, csistoragecapacities, storageclasses, volumeattachments]

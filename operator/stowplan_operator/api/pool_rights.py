@@ -7,11 +7,12 @@ from typing import Final
 from .rights import Right, Scope, _rights
 
 POOLS: Final[tuple[Right, ...]] = (
-    *_rights(Scope.CLUSTER, "", "namespaces nodes pods replicationcontrollers", "list watch"),
+    *_rights(Scope.CLUSTER, "", "namespaces nodes pods replicationcontrollers services", "list watch"),
     *_rights(Scope.CLUSTER, "", "persistentvolumeclaims persistentvolumes", "list watch"),
     *_rights(Scope.CLUSTER, "apps", "daemonsets replicasets statefulsets", "list watch"),
     *_rights(Scope.CLUSTER, "batch", "jobs", "list watch"),
     *_rights(Scope.CLUSTER, "policy", "poddisruptionbudgets", "list watch"),
+    *_rights(Scope.CLUSTER, "scheduling.x-k8s.io", "podgroups", "list watch"),
     *_rights(Scope.CLUSTER, "storage.k8s.io", "csidrivers csinodes csistoragecapacities", "list watch"),
     *_rights(Scope.CLUSTER, "storage.k8s.io", "storageclasses volumeattachments", "list watch"),
 )

@@ -110,6 +110,7 @@ class Desired:
     simulations: Work = field(default_factory=Work)
     unserved: frozenset[str] = frozenset()
     """The schedulerNames whose pods no worker schedules."""
+    verdicts: Sequence[Verdict] = ()
 
 
 def reconcile(situation: Situation, compiler: Compiler, settings: GroupSettings, now: int) -> Desired:
@@ -157,6 +158,7 @@ def reconcile(situation: Situation, compiler: Compiler, settings: GroupSettings,
         next_at=min((*due, *simulating.due), default=None),
         simulations=simulating.work,
         unserved=frozenset(unserved),
+        verdicts=verdicts,
     )
 
 

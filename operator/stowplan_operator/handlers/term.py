@@ -30,11 +30,12 @@ from .listing import OURS, list_all
 from .metrics import OperatorMetrics
 from .model_checking import ModelChecking
 from .names import KINDS, NODE_POOL, PROFILE, SIMULATION
+from .node_pools.profiles import live_profiles
 from .node_pools.running import NodePools
 from .objects import Objects
 from .observed import text
 from .profiles.choosing import Compiler
-from .profiles.memory_store import MemoryStore
+from .profiles.memory_store import MemoryStore, scheduler_names
 from .profiles.url_checking import UrlChecking
 from .reconcile import Desired, Situation, reconcile, shutdown_statuses
 from .simulations.runs import Known
@@ -131,6 +132,7 @@ class Term:
         self._backoff = Backoff(random.Random(), first=0.5, most=15.0, quiet=60.0)
         self._child_groups: set[str] = set()
         self._is_loaded = False
+        self._served_names: set[str] = set()
         self._list_at = 0.0
         self._again_at = math.inf
         self._round_began: float | None = None
@@ -250,7 +252,6 @@ class Term:
                 self._objects.seen(each.kind, each.value)
 
     def _desired(self) -> Desired:
-        self._pools.want(self._objects.of(NODE_POOL), self._runtime.reports())
         # A Simulation that runs is checked by its run.
         self._models.want((SIMULATION, each) for each in self._objects.of(SIMULATION) if not asks_to_run(each))
         profiles = self._objects.of(PROFILE)
@@ -267,7 +268,11 @@ class Term:
         )
         self._metrics.reconciliations.inc()
         with self._metrics.seconds.time():
-            return reconcile(situation, self._compiler, self._settings.groups, time.time_ns())
+            desired = reconcile(situation, self._compiler, self._settings.groups, time.time_ns())
+        self._served_names |= scheduler_names(situation.memory)
+        known = live_profiles(desired.verdicts, situation.reports, self._served_names.union(self._memory.deleted))
+        self._pools.want(self._objects.of(NODE_POOL), situation.reports, known)
+        return desired
 
     async def _carry_out(self, desired: Desired) -> None:
         """Write what differs, in the order that lets a crash at any moment be made up for. Raises ApiError, OSError."""

@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 import logging
-from collections import Counter
+from collections import Counter, defaultdict
 from collections.abc import Callable, Mapping
 from functools import partial
 from http import HTTPStatus
@@ -21,13 +21,16 @@ from stowplan_autoscaling.supply.cluster_autoscaler.decisions import (
 )
 from stowplan_autoscaling.supply.cluster_autoscaler.node_groups import InstanceError
 from stowplan_autoscaling.supply.cluster_autoscaler.scale_down.eligibility import SCALE_DOWN_DISABLED_KEY
+from stowplan_autoscaling.supply.cluster_autoscaler.similar_groups import balance
 from stowplan_autoscaling.supply.cluster_autoscaler.taints import DELETION_CANDIDATE
+from stowplan_autoscaling.supply.own_pools.drains import is_protected
+from stowplan_autoscaling.supply.own_pools.groups import pool_of
 from stowplan_operator.api.call import Caller
 from stowplan_operator.api.errors import ApiError
 from stowplan_scheduler.objects import Node
 
 from .drain import Drain, DrainFailedError
-from .engine import Engine, pool_of
+from .engine import Engine
 from .node_marks import Mark, mark_of, set_mark
 from .providers import NotNowError, instance_id
 from .report import (
@@ -43,7 +46,7 @@ from .report import (
     pod_count,
 )
 from .running import RunningPool
-from .view import ClusterView, is_protected
+from .view import ClusterView
 
 log = logging.getLogger("stowplan.operator.pools")
 
@@ -73,12 +76,11 @@ class Actor:
 
         DecreaseTargetSize needs no case: providers list every replica as an instance, so the engine names them.
         """
-        added: Counter[str] = Counter()
+        orders: dict[str, list[str]] = defaultdict(list)
         for decision in result.decisions:
             match decision:
                 case IncreaseSize():
-                    why = f"for {pod_count(len(result.scale_up.triggered))}"
-                    added[decision.group] += await self._grow(engine, decision.group, decision.amount, why, now)
+                    orders[pool_of(decision.group)] += [decision.group] * decision.amount
                 case DeleteInstances():
                     await self._give_up(engine, decision, now)
                 case DeleteNode():
@@ -87,41 +89,42 @@ class Actor:
                     await self._mark_candidate(engine, decision.node, Mark.UNNEEDED, now)
                 case RemoveTaint() if decision.key == DELETION_CANDIDATE:
                     await self._mark_candidate(engine, decision.node, Mark.NONE, now)
-        state = engine.autoscaler.cluster_state
-        for group in engine.autoscaler.table.groups.values():
-            pool = self._pools[pool_of(group.id)]
-            if pool.definition is None or pool.inventory is None or group.id in added:
-                continue
-            missing = min(pool.definition.spec.min, group.max_size) - pool.inventory.size
-            if missing > 0 and state.backoff.status(group.id, now) is None:
-                state.register_scale_up(group, missing, now)
-                added[group.id] += await self._grow(engine, group.id, missing, "to reach the minimum", now)
+        added: Counter[str] = Counter()
+        for pool in self._pools.values():
+            if pool.name in orders:
+                why = f"for {pod_count(len(result.scale_up.triggered))}"
+                added.update(await self._grow(engine, pool, orders[pool.name], why, now))
+            elif groups := _order_for_minimum(engine, pool, now):
+                added.update(await self._grow(engine, pool, groups, "to reach the minimum", now))
         return added
 
-    async def _grow(self, engine: Engine, group: str, amount: int, why: str, now: int) -> int:
-        pool = self._pools[pool_of(group)]
+    async def _grow(self, engine: Engine, pool: RunningPool, groups: list[str], why: str, now: int) -> list[str]:
+        """Add a node for each entry of `groups`, and return the entries that got one."""
         assert pool.provider is not None
         assert pool.inventory is not None
         # The engine counts instances as gone once it gives them up, but their release may have failed.
-        excess = min(amount, amount - pool.room())
-        if excess > 0:
-            engine.autoscaler.cluster_state.register_scale_up(engine.autoscaler.table.groups[group], -excess, now)
-            amount -= excess
-        if not amount:
-            return 0
-        size, pool.grew_at = pool.inventory.size, now
+        room = max(0, pool.state.room)
+        _withdraw(engine, groups[room:], now)
+        groups = groups[:room]
+        if not groups:
+            return []
+        size, amount, pool.grew_at = pool.inventory.size, len(groups), now
         try:
-            await pool.provider.grow(size, amount)
+            await pool.provider.grow(size, [pool.state.groups.purchases[group].offer for group in groups])
         except _FAILURES as error:
             if _is_transient(error):
                 # The next scan reads whether it happened.
-                engine.autoscaler.cluster_state.register_scale_up(engine.autoscaler.table.groups[group], -amount, now)
+                _withdraw(engine, groups, now)
             else:
-                engine.autoscaler.scale_up_failed(group, amount, InstanceError(message=str(error)), now)
+                for group, count in Counter(groups).items():
+                    engine.autoscaler.scale_up_failed(group, count, InstanceError(message=str(error)), now)
             self._tell(pool, SCALE_UP_FAILED, f"could not add {node_count(amount)}: {error}")
-            return 0
-        self._tell(pool, SCALED_UP, f"from {size} to {node_count(size + amount)} {why}", amount)
-        return amount
+            return []
+        message = f"from {size} to {node_count(size + amount)} {why}"
+        if amount == room:
+            message += "; that is the pool's maximum"
+        self._tell(pool, SCALED_UP, message, amount)
+        return groups
 
     async def _give_up(self, engine: Engine, decision: DeleteInstances, now: int) -> None:
         """Instances that never became nodes."""
@@ -181,6 +184,8 @@ class Actor:
                         raise DrainFailedError("the set of pools has changed")  # noqa: TRY301
                     if _is_kept(self._view.nodes.get(name)):
                         raise DrainFailedError("it must not be disrupted")  # noqa: TRY301
+                    if reason := engine.autoscaler.drains.why_profiles_keep(name):
+                        raise DrainFailedError(reason)  # noqa: TRY301
                     if drain.node.metadata.uid not in own or await drain.step(pool.provider, now):
                         self._end_drain(engine, pool, name, "", now)
                 except DrainFailedError as error:
@@ -234,6 +239,27 @@ class Actor:
 
     def _tell(self, pool: RunningPool, reason: str, message: str, nodes: int = 1) -> None:
         self._emit(PoolEvent(pool.name, pool.uid, reason, message, nodes))
+
+
+def _order_for_minimum(engine: Engine, pool: RunningPool, now: int) -> list[str]:
+    """Tell the engine of the nodes that a pool lacks for its minimum, and return the group of each."""
+    if pool.provider is None or pool.definition is None or pool.inventory is None:
+        return []
+    table, state = engine.autoscaler.table, engine.autoscaler.cluster_state
+    groups = [table.groups[group] for group in pool.state.groups.purchases]
+    if not pool.state.may_grow or any(state.backoff.status(group.id, now) for group in groups):
+        return []
+    order: list[str] = []
+    for share in balance(table, groups, min(pool.definition.spec.min - pool.inventory.size, pool.state.room)):
+        state.register_scale_up(share.group, share.increase, now)
+        order += [share.group.id] * share.increase
+    return order
+
+
+def _withdraw(engine: Engine, groups: list[str], now: int) -> None:
+    """Tell the engine that one node of each entry will not come."""
+    for group in groups:
+        engine.autoscaler.cluster_state.register_scale_up(engine.autoscaler.table.groups[group], -1, now)
 
 
 def _objection(engine: Engine, decision: DeleteNode, now: int) -> str:

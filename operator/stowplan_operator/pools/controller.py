@@ -13,11 +13,10 @@ from functools import partial
 from http import HTTPStatus
 from typing import Final
 
-from stowplan_autoscaling.kernel import MINUTE, SECOND
-from stowplan_autoscaling.spec.errors import some_of
-from stowplan_autoscaling.supply.cluster_autoscaler.cluster_state import TIMEOUT
+from stowplan_autoscaling.kernel import SECOND
 from stowplan_autoscaling.supply.cluster_autoscaler.decisions import UP_IN_COOLDOWN, IncreaseSize, LoopResult
-from stowplan_autoscaling.supply.pools import INSTANCE_TYPE_LABEL
+from stowplan_autoscaling.supply.cluster_autoscaler.scale_up import MAX_SIZE
+from stowplan_autoscaling.supply.own_pools.groups import NodeKind, kind_of
 from stowplan_operator.api.call import Call, Caller
 from stowplan_operator.api.errors import ApiError
 from stowplan_operator.api.kinds import Resource
@@ -32,12 +31,14 @@ from .definition import define
 from .engine import Engine
 from .kwok import KwokNodes, has_started
 from .node_marks import without_stale_cordon
+from .notes import at_maximum, note_of, trouble_of
 from .providers import counted
 from .report import Figures, PoolError, PoolEvent, PoolReport, node_count, pod_count
-from .running import REMOVAL_TIME, PoolObject, RunningPool
+from .running import PoolObject, RunningPool
 from .scale_target import ScaledObject
 from .settings import SWITCH, PoolSettings
 from .view import ClusterView, Delta
+from .workers import NO_PROFILES, Backlog, LiveProfiles
 
 SOON: Final = 2 * SECOND
 """Time until the next scan while something is under way."""
@@ -69,15 +70,17 @@ class PoolController:
         self._engines: dict[bool, Engine] = {}
         self._behind: set[bool] = set()
         """Engines that have not had the view's last changes. After a failed scan they never will, and are replaced."""
-        self._instance_types: set[str | None] = set()
+        self._backlog = Backlog()
         self._actor = Actor(client, view, self._pools, emit)
         self.reports: dict[str, PoolReport] = {}
         """By UID."""
 
-    async def scan(self, wanted: Sequence[PoolObject], now: int, *, queued: int = 0) -> int:
+    async def scan(
+        self, wanted: Sequence[PoolObject], now: int, *, queued: int = 0, profiles: LiveProfiles = NO_PROFILES
+    ) -> int:
         """One scan of these pools, oldest first; returns the nanoseconds until the next is due.
 
-        `queued`: pods in the queues of the scheduler workers. While some have not been tried yet, no drain starts.
+        `queued`: pods in the queues of the scheduler workers. While some have not been tried yet, drains wait.
         """
         self._want(wanted)
         soon = min(SOON, self._settings.scan_interval)
@@ -86,7 +89,8 @@ class PoolController:
         for acts in self._behind:
             self._engines.pop(acts, None)
         deltas, self._behind = self._view.apply(), set(self._engines)
-        self._retry_for_new_types(wanted)
+        if any(kind == "Node" for kind, _, _ in deltas):
+            self._follow_nodes(wanted)
         await self._read()
         await self._actor.clean_up(now)
         figures: dict[str, Figures] = {}
@@ -100,7 +104,7 @@ class PoolController:
             if not pools:
                 self._engines.pop(acts, None)
                 continue
-            engine, result = await self._decide(pools, deltas, queued, now, acts=acts)
+            engine, result = await self._decide(pools, deltas, queued, profiles, now, acts=acts)
             if acts:
                 added = await self._actor.carry_out(engine, result, now)
                 is_busy |= any(added.values()) or any(each.drains for each in pools)
@@ -112,8 +116,9 @@ class PoolController:
                         added[decision.group] += decision.amount
             is_busy |= result.scale_up.result == UP_IN_COOLDOWN or engine.has_new_pods(now)
             for pool in pools:
-                figures[pool.name] = pool.figures(engine.pending[pool.name], added, set(engine.removable))
-                pool.trouble = _trouble(pool, engine, result, now) or pool.trouble
+                figures[pool.name] = _figures(pool, engine, result, added)
+                pool.trouble = trouble_of(pool, engine, result, now) or pool.trouble
+                pool.note = note_of(pool, figures[pool.name], engine, result, drains_wait=self._backlog.delays(now))
                 if not acts:
                     self._advise(pool, figures[pool.name])
         self._report(figures)
@@ -144,14 +149,22 @@ class PoolController:
         """Return the nodes that have reported their resources."""
         return [node for node in self._view.nodes.values() if node.status.allocatable]
 
-    def _retry_for_new_types(self, wanted: Sequence[PoolObject]) -> None:
-        """Check the refused pools again when a new instance type appears, since its nodes may give a capacity."""
-        types = {node.metadata.labels.get(INSTANCE_TYPE_LABEL) for node in self._sized_nodes()}
-        if not types <= self._instance_types:
-            for found in wanted:
-                if self._pools[found.name].refusal is not None:
-                    self._define(self._pools[found.name], found)
-        self._instance_types = types
+    def _follow_nodes(self, wanted: Sequence[PoolObject]) -> None:
+        """Define a pool that does not act again when the types or zones of its nodes change."""
+        for found in wanted:
+            pool = self._pools[found.name]
+            if pool.provider is not None or pool.node_kinds == self._node_kinds(pool):
+                continue
+            last_good = pool.definition
+            self._define(pool, found)
+            if pool.refusal is not None and last_good is not None:
+                # The last node of a type has gone, and its capacity is still known.
+                pool.definition, pool.refusal = last_good, None
+                pool.node_kinds = self._node_kinds(pool)
+
+    def _node_kinds(self, pool: RunningPool) -> set[NodeKind]:
+        definition = pool.definition
+        return {kind_of(node) for node in self._sized_nodes() if definition is None or definition.selects(node)}
 
     def _define(self, pool: RunningPool, found: PoolObject) -> None:
         self._drop_drains(pool)
@@ -164,6 +177,8 @@ class PoolController:
         except PoolError as error:
             pool.refusal = error.with_traceback(None)
             return
+        finally:
+            pool.node_kinds = self._node_kinds(pool)
         if definition.spec.mode == KWOK:
             pool.provider = KwokNodes(self._client, self._view, definition, self._settings.max_kwok_nodes)
         elif definition.spec.mode == SCALE:
@@ -268,29 +283,38 @@ class PoolController:
     # ---- deciding and reporting ----------------------------------------------------------------
 
     async def _decide(
-        self, pools: Sequence[RunningPool], deltas: Iterable[Delta], queued: int, now: int, *, acts: bool
+        self,
+        pools: Sequence[RunningPool],
+        deltas: Iterable[Delta],
+        queued: int,
+        profiles: LiveProfiles,
+        now: int,
+        *,
+        acts: bool,
     ) -> tuple[Engine, LoopResult]:
         # Taken out while it runs: after an exception the next scan starts with a new one.
         engine = self._engines.pop(acts, None)
         if engine is None:
-            engine, deltas = Engine(acts=acts), self._view.everything()
-        waiting = engine.observer.observation.waiting.values()
-        tried = sum(pod.unschedulable or bool(pod.info.pod.spec.scheduling_gates) for pod in waiting)
-        inputs = [pool.input(now, may_shrink=queued <= tried) for pool in pools]
+            engine, deltas = Engine(self._view.find_owner, acts=acts), self._view.everything()
+        if acts:
+            self._backlog.update(queued, engine.observer.observation, profiles, now)
+        inputs = [pool.input(now, may_shrink=not self._backlog.delays(now)) for pool in pools]
         newest = {**self._view.nodes, **self._actor.written}
         nodes = {name: without_stale_cordon(node) for name, node in newest.items() if has_started(node)}
-        result = await self._offload(partial(engine.run, deltas, nodes, inputs, now))
+        result = await self._offload(partial(engine.run, deltas, nodes, inputs, profiles.in_cluster(self._view), now))
         self._engines[acts] = engine
         self._behind.discard(acts)
         return engine, result
 
     def _advise(self, pool: RunningPool, figures: Figures) -> None:
-        (add, remove), pool.advice = pool.advice, (figures.add, figures.remove)
-        if figures.add and figures.add != add:
+        told, pool.advice = pool.advice, figures
+        if figures.add and (figures.add != told.add or (figures.unhelped and not told.unhelped)):
             why = f"for {pod_count(figures.pending)}" if figures.pending else "to reach the minimum"
             message = f"would add {node_count(figures.add)} {why}"
+            if figures.unhelped:
+                message += f"; {at_maximum(figures)}"
             self._emit(PoolEvent(pool.name, pool.uid, words.WOULD_SCALE_UP, message, figures.add))
-        if figures.remove and figures.remove != remove:
+        if figures.remove and figures.remove != told.remove:
             message = f"would remove {node_count(len(figures.remove))}, saving {figures.savings:.2f} per hour"
             self._emit(PoolEvent(pool.name, pool.uid, words.WOULD_SCALE_DOWN, message, len(figures.remove)))
 
@@ -303,27 +327,15 @@ class PoolController:
                 stopped=pool.stopped,
                 trouble=pool.trouble,
                 figures=figures.get(pool.name),
-                note=pool.note(),
+                note=pool.note if pool.name in figures else "",
             )
             for pool in self._pools.values()
         }
 
 
-def _trouble(pool: RunningPool, engine: Engine, result: LoopResult, now: int) -> PoolError | None:
-    """Returns what keeps a running pool from growing or shrinking."""
-    assert pool.definition is not None
-    staying = pool.staying(now)
-    if not result.healthy:
-        return PoolError(words.CLUSTER_UNHEALTHY, "over 45% of the cluster's nodes are not ready: scaling waits")
-    group = next(iter(pool.definition.groups.values())).id
-    pool.overdue = result.groups[group].long_unregistered
-    backoff = engine.autoscaler.cluster_state.backoff.status(group, now)
-    if backoff is not None and backoff.error.code != TIMEOUT:
-        return PoolError(words.SCALE_UP_FAILED, f"backing off: {backoff.error.message}")
-    if pool.definition.acts and (backoff is not None or pool.overdue):
-        hint = "is the kwok controller running?" if pool.definition.spec.mode == KWOK else "check the target"
-        return PoolError(words.STARTUP_TIMEOUT, f"nodes did not start within maxNodeProvisionTime: {hint}")
-    if staying and pool.definition.acts:
-        message = f"released over {REMOVAL_TIME // MINUTE} min ago and still there: {some_of(staying)}"
-        return PoolError(words.NODE_NOT_REMOVED, f"{message}; check that the target's controller deletes instances")
-    return None
+def _figures(pool: RunningPool, engine: Engine, result: LoopResult, added: Counter[str]) -> Figures:
+    pending, groups = engine.pending.get(pool.name, set()), pool.state.groups.purchases
+    figures = pool.figures(len(pending), added, set(engine.removable))
+    if pool.state.may_grow and any(result.scale_up.skipped.get(group) == MAX_SIZE for group in groups):
+        return replace(figures, unhelped=sum(left.pod.uid in pending for left in result.scale_up.unhelped))
+    return figures

@@ -6,52 +6,51 @@ from collections.abc import Iterable, Mapping
 from dataclasses import dataclass, replace
 from typing import Any, Final
 
-import msgspec
 from pydantic import ValidationError
 
+from stowplan_autoscaling.inputs.decode import field_path
 from stowplan_autoscaling.inputs.errors import FieldError, shown
 from stowplan_autoscaling.loading.manifests import Manifest
 from stowplan_autoscaling.loading.pools.from_spec import pools_of
 from stowplan_autoscaling.loading.pools.instance_types import Catalog, InstanceTypes
-from stowplan_autoscaling.loading.pools.own import KWOK_KEY as KWOK_KEY  # noqa: PLC0414 - also imported from here
-from stowplan_autoscaling.loading.validation.node_labels import check_labels
+from stowplan_autoscaling.loading.validation.node_labels import check_key, check_labels, check_value
 from stowplan_autoscaling.prices import NO_PRICES
 from stowplan_autoscaling.spec.cluster import Taint
 from stowplan_autoscaling.spec.errors import field_error
+from stowplan_autoscaling.spec.node_pools import InstanceType
 from stowplan_autoscaling.spec.simulation import SimulationSpec
-from stowplan_autoscaling.supply.cluster_autoscaler.node_groups import NodeGroup
-from stowplan_autoscaling.supply.loops.autoscaler_setup import node_group_of
-from stowplan_autoscaling.supply.loops.pool_rules import group_options, may_leave, removes
+from stowplan_autoscaling.supply.loops.pool_rules import may_leave, removes
+from stowplan_autoscaling.supply.own_pools.pool import PoolState
 from stowplan_autoscaling.supply.pools import (
-    CAPACITY_TYPE_LABEL,
     INSTANCE_TYPE_LABEL,
-    KARPENTER_POOL_LABEL,
-    POOL_LABEL,
-    MachineType,
+    Operation,
     Pool,
 )
+from stowplan_autoscaling.supply.pools import KWOK_KEY as KWOK_KEY  # noqa: PLC0414 - also imported from here
 from stowplan_operator.resources.envelope import API_VERSION
 from stowplan_operator.resources.node_pool import KIND, KWOK, RECOMMEND, SCALE, NodePool, NodePoolSpec, as_simulated
-from stowplan_scheduler.names import ZONE_LABEL
 from stowplan_scheduler.objects import Node
-from stowplan_scheduler.quantity import parse_quantity
 
+from .from_nodes import completed, selects, with_usable_offers
+from .prices import NodePrices, manifest_of
 from .report import INVALID, MODE_NOT_ALLOWED, TARGET_NOT_ALLOWED, PoolError
 from .settings import PoolSettings
 
-_DEFAULT_MAX: Final = 1000
+_ANY_MACHINE: Final = InstanceType(name="any", capacity={"cpu": "1", "memory": "1Gi"})
+"""This stands in while the other fields of a pool without machines and nodes are checked."""
 _TRUSTED_DOMAINS: Final = ("node-role.kubernetes.io", "node-restriction.kubernetes.io")
 """Labels that clusters rely on because a node cannot give them to itself."""
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class Definition:
-    """One generation of a valid NodePool. `groups`: the engine's node group for each instance type, by its name."""
+    """One generation of a valid NodePool. `state` is what the engine has learnt about it."""
 
     uid: str
     spec: NodePoolSpec
     pool: Pool
-    groups: Mapping[str, NodeGroup]
+    state: PoolState
+    prices: NodePrices
 
     @property
     def name(self) -> str:
@@ -70,33 +69,7 @@ class Definition:
 
     def selects(self, node: Node) -> bool:
         """Whether spec.nodeSelector, or its default, matches."""
-        labels = node.metadata.labels
-        if self.spec.node_selector:
-            return self.spec.node_selector.items() <= labels.items()
-        return (labels.get(POOL_LABEL) or labels.get(KARPENTER_POOL_LABEL)) == self.name
-
-    def type_of(self, node: Node | None) -> MachineType:
-        """The instance type that the node's label names; the first one otherwise."""
-        name = None if node is None else node.metadata.labels.get(INSTANCE_TYPE_LABEL)
-        return next((each for each in self.pool.types if each.name == name), self.pool.types[0])
-
-    def price_of(self, node: Node) -> float:
-        """Per hour, of the offer closest to the node's labels."""
-        labels = node.metadata.labels
-        terms, zone = labels.get(CAPACITY_TYPE_LABEL), labels.get(ZONE_LABEL)
-        return max(self.type_of(node).offers, key=lambda each: (each.capacity_type == terms, each.zone == zone)).price
-
-    def room(self, kind: MachineType, sizes: Mapping[str, int]) -> int:
-        """How many more nodes of a type fit within max and limits; negative above them. `sizes`: nodes by type."""
-        room = (_DEFAULT_MAX if self.spec.max is None else self.spec.max) - sum(sizes.values())
-        for resource, limit in self.spec.limits.items():
-            amounts = {each.name: parse_quantity(each.capacity.get(resource, 0)) for each in self.pool.types}
-            if resource == "nodes":
-                amounts = dict.fromkeys(amounts, parse_quantity(1))
-            if amounts[kind.name]:
-                used = sum(amounts[name] * count for name, count in sizes.items())
-                room = min(room, (parse_quantity(limit) - used) // amounts[kind.name])
-        return room
+        return selects(self.name, self.spec, node)
 
     def allows(self, reason: str) -> bool:
         """Whether the consolidation policy ever removes a node for this reason."""
@@ -111,46 +84,59 @@ def define(
     name: str, uid: str, spec: Mapping[str, Any], settings: PoolSettings, nodes: Iterable[Node] = ()
 ) -> Definition:
     """Raises PoolError if the spec is invalid or asks for more than the settings allow."""
+    nodes = list(nodes)
     try:
-        parsed, pool = checked(name, spec, nodes)
+        parsed, pool, types = _resolved(name, spec, nodes)
     except FieldError as error:
         raise PoolError(INVALID, f"{error.field}: {error.message}") from None
     _check_allowed(parsed, settings)
     if parsed.mode == KWOK and settings.kwok_taint and not any(_is_kwok_taint(each) for each in parsed.taints):
         taints = (*parsed.taints, Taint(key=KWOK_KEY, value="fake", effect="NoSchedule"))
         pool = replace(pool, spec=pool.spec.model_copy(update={"taints": taints}))
-    return Definition(
-        uid=uid,
-        spec=parsed,
-        pool=pool,
-        groups={kind.name: _group(pool, kind, parsed) for kind in pool.types},
+    prices = NodePrices(parsed, types)
+    if parsed.mode == RECOMMEND:
+        pool = with_usable_offers(pool, parsed, nodes, prices)
+    selector = {} if parsed.mode == KWOK else parsed.node_selector
+    pool = replace(
+        pool,
+        spec=pool.spec.model_copy(update={"autoscaling": parsed.autoscaling}),
+        operation=Operation(mode=parsed.mode, limits=parsed.limits, node_selector=selector),
     )
+    return Definition(uid=uid, spec=parsed, pool=pool, state=PoolState(pool), prices=prices)
 
 
 def checked(name: str, spec: Mapping[str, Any], nodes: Iterable[Node] = ()) -> tuple[NodePoolSpec, Pool]:
     """The spec, and the pool with its instance types and prices. Raises FieldError."""
+    parsed, pool, _ = _resolved(name, spec, list(nodes))
+    return parsed, pool
+
+
+def _resolved(name: str, spec: Mapping[str, Any], nodes: list[Node]) -> tuple[NodePoolSpec, Pool, InstanceTypes]:
     try:
         resource = NodePool.model_validate(
             {"apiVersion": API_VERSION, "kind": KIND, "metadata": {"name": name}, "spec": spec}
         )
-        simulated = as_simulated(resource)
+        full = completed(name, resource.spec, nodes)
+        machines = full.machines or (_ANY_MACHINE,)
+        simulated = as_simulated(resource.model_copy(update={"spec": full.model_copy(update={"machines": machines})}))
     except ValidationError as error:
         raise field_error(error, NodePool) from None
     parsed = resource.spec
     _check_mode(parsed)
-    samples = _sample_nodes(parsed, nodes)
+    samples = _sample_nodes(full, nodes)
     # Without a simulated autoscaler: min (Cluster Autoscaler) and limits (Karpenter) are both supported here.
     alone = SimulationSpec.model_validate({"duration": "1h", "cluster": {}, "supply": {"none": {}}}).model_copy(
-        update={"provider": parsed.provider, "node_pools": (simulated,), "instance_types": parsed.machines}
+        update={"provider": parsed.provider, "node_pools": (simulated,), "instance_types": machines}
     )
     try:
-        (pool,) = pools_of(alone, InstanceTypes(alone, Catalog(), NO_PRICES, samples))
+        types = InstanceTypes(alone, Catalog(), NO_PRICES, samples)
+        (pool,) = pools_of(alone, types)
     except FieldError as error:
         raise FieldError(_own_field(error.field), error.message) from None
     for kind in pool.types:
         if not kind.offers:
             raise FieldError("spec.machines", f"{shown(kind.name)}: has no price for spec.capacityTypes")
-    return parsed, pool
+    return parsed, pool if full.machines else replace(pool, types=()), types
 
 
 def _sample_nodes(spec: NodePoolSpec, nodes: Iterable[Node]) -> list[Manifest]:
@@ -172,10 +158,7 @@ def _sample_nodes(spec: NodePoolSpec, nodes: Iterable[Node]) -> list[Manifest]:
             capacity = {**node.status.allocatable, **node.status.capacity}
             line = f"capacity: {{cpu: {capacity.get('cpu')}, memory: {capacity.get('memory')}}}"
             raise FieldError(field, f"must be set in mode {spec.mode}. Node {node.key} has `{line}`")
-        value = msgspec.to_builtins(node)
-        samples.append(
-            Manifest(kind="Node", api_version="v1", namespace="", name=node.key, value=value, place="", dumped=True)
-        )
+        samples.append(manifest_of(node))
     return samples
 
 
@@ -187,9 +170,15 @@ def _own_field(field: str) -> str:
 
 
 def _check_mode(spec: NodePoolSpec) -> None:
-    check_labels(spec.node_selector, "spec.nodeSelector")
     if spec.mode == RECOMMEND:
+        for key, value in spec.node_selector.items():
+            check_key(key, "spec.nodeSelector")
+            check_value(value, field_path("spec.nodeSelector", key))
         return
+    # A stored pool with such a selector is Invalid, and an upgrade must not start it.
+    check_labels(spec.node_selector, "spec.nodeSelector")
+    if not spec.machines:
+        raise FieldError("spec.machines", f"is required in mode {spec.mode}")
     for field, values in (("machines", spec.machines), ("capacityTypes", spec.capacity_types)):
         if len(values) > 1:
             raise FieldError(f"spec.{field}", f"mode {spec.mode} takes exactly one: use one pool for each")
@@ -219,16 +208,3 @@ def not_allowed(spec: NodePoolSpec) -> PoolError:
 
 def _is_kwok_taint(taint: Taint) -> bool:
     return (taint.key, taint.effect) == (KWOK_KEY, "NoSchedule")
-
-
-def _group(pool: Pool, kind: MachineType, spec: NodePoolSpec) -> NodeGroup:
-    offers = tuple(sorted(kind.offers, key=lambda each: each.price))
-    group = node_group_of(replace(pool, types=(replace(kind, offers=offers),)))
-    template, own = group.template, spec.autoscaling
-    labels = {**template.metadata.labels, **({} if spec.mode == KWOK else spec.node_selector)}
-    return replace(
-        group,
-        id=f"{pool.name}/{kind.name}",
-        template=msgspec.structs.replace(template, metadata=msgspec.structs.replace(template.metadata, labels=labels)),
-        options=group_options(own),
-    )

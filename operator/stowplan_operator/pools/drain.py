@@ -20,6 +20,7 @@ from stowplan_autoscaling.supply.cluster_autoscaler.pods import (
     is_expendable,
     is_long_terminating,
 )
+from stowplan_autoscaling.supply.own_pools.drains import is_protected
 from stowplan_operator.api.call import Call, Caller
 from stowplan_operator.api.decode import ObjectDecoder, UndecodableError
 from stowplan_operator.api.errors import ApiError
@@ -30,7 +31,6 @@ from stowplan_scheduler.timestamps import parse_time
 
 from .providers import NotNowError, Provider, instance_id
 from .report import PoolError
-from .view import is_protected
 
 _RELEASE_TIME: Final = 2 * MINUTE
 _STALL_TIME: Final = MINUTE

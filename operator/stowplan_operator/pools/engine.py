@@ -1,4 +1,4 @@
-"""A set of pools in one StaticAutoscaler, the engine of simulations. No IO.
+"""A set of pools in one PoolAutoscaler, the engine of simulations. No IO.
 
 Pools that act share one engine, so a pending pod gets one node and not one from each pool. Pools that recommend share
 another, so their advice never stands in for an order. What a NodePool has beyond the Cluster Autoscaler's settings is
@@ -7,10 +7,9 @@ expressed in its terms: limits as a group's maximum, budgets as a filter in fron
 
 from __future__ import annotations
 
-import re
 from collections import Counter, defaultdict
 from collections.abc import Collection, Iterable, Mapping, Sequence
-from dataclasses import dataclass, field, replace
+from dataclasses import dataclass, field
 from typing import Final
 
 from stowplan_autoscaling.supply.cluster_autoscaler.decisions import LoopResult
@@ -20,24 +19,23 @@ from stowplan_autoscaling.supply.cluster_autoscaler.node_groups import (
     RUNNING,
     GroupState,
     Instance,
-    NodeGroup,
 )
 from stowplan_autoscaling.supply.cluster_autoscaler.observation import ObservedNode
 from stowplan_autoscaling.supply.cluster_autoscaler.options import AutoscalingOptions
 from stowplan_autoscaling.supply.cluster_autoscaler.pending import NEW_FOR
 from stowplan_autoscaling.supply.cluster_autoscaler.readiness import is_ready
-from stowplan_autoscaling.supply.cluster_autoscaler.static_autoscaler import StaticAutoscaler
-from stowplan_autoscaling.supply.cluster_autoscaler.taints import TaintConfig
-from stowplan_autoscaling.supply.cluster_autoscaler.templates import TemplateProvider
+from stowplan_autoscaling.supply.loops.autoscaler_setup import priorities_of
 from stowplan_autoscaling.supply.loops.pool_rules import EMPTY, UNDERUTILIZED, FilteredActuator, Nodes
+from stowplan_autoscaling.supply.own_pools.autoscaler import PoolAutoscaler
+from stowplan_autoscaling.supply.own_pools.groups import pool_of
+from stowplan_autoscaling.supply.own_pools.profiles import FindOwner, Profiles
 from stowplan_operator.worker.settings import COUNTER_BYTES, MEMO_BYTES_PER_PROFILE, REMEMBERED_COUNTER_SHARES
-from stowplan_scheduler.framework.pod_info import PodInfo
 from stowplan_scheduler.objects import Node
 
 from .definition import Definition
 from .observing import Observer, Placement
 from .providers import Inventory
-from .view import Delta, is_protected
+from .view import Delta
 
 _EXPANDERS: Final = ("priority", "least-waste")
 
@@ -53,49 +51,52 @@ class PoolInput:
     keep: frozenset[str] = frozenset()
 
 
-def pool_of(group: str) -> str:
-    """The name of the pool that a node group belongs to."""
-    return group.partition("/")[0]
-
-
 class Engine:
     """One engine. Unless it `acts`, it withdraws every decision at once, and `removable` has what it would remove.
 
-    `pending`: by pool, the unschedulable pods that would fit on a new node.
+    `pending`: by pool, the UIDs of the unschedulable pods that would fit on a new node.
     """
 
-    def __init__(self, *, acts: bool) -> None:
+    def __init__(self, find_owner: FindOwner, *, acts: bool) -> None:
+        self._find_owner = find_owner
         self._acts = acts
         self.observer = Observer()
-        self._autoscaler: StaticAutoscaler | None = None
+        self._autoscaler: PoolAutoscaler | None = None
         self._shape: object = None
         self._limits: object = None
         self._pools: dict[str, PoolInput] = {}
-        self._sources: dict[str, NodeGroup] = {}
         self._pending_version = -1
-        self.pending: Counter[str] = Counter()
+        self.pending: Mapping[str, set[str]] = {}
         self.removable: list[str] = []
 
     @property
-    def autoscaler(self) -> StaticAutoscaler:
+    def autoscaler(self) -> PoolAutoscaler:
         """Available after the first `run`; replaced when the set of pools changes."""
         assert self._autoscaler is not None
         return self._autoscaler
 
     def run(
-        self, deltas: Iterable[Delta], nodes: Mapping[str, Node], pools: Sequence[PoolInput], now: int
+        self,
+        deltas: Iterable[Delta],
+        nodes: Mapping[str, Node],
+        pools: Sequence[PoolInput],
+        profiles: Profiles,
+        now: int,
     ) -> LoopResult:
         """One loop. No node may be a member of two of the pools."""
         self._pools = {each.definition.name: each for each in pools}
         vacated = self.observer.take(deltas)
         self._build(now)
+        self.autoscaler.set_pools([pool.definition.state for pool in pools])
+        self.autoscaler.set_profiles(profiles)
         for name in vacated:
             # The pod that kept it may be the one that has gone.
             self.autoscaler.scale_down.planner.recheck(name)
         places: dict[str, Placement] = {}
         for pool in pools:
-            self._describe(pool, places)
-            self._expect(pool, now)
+            if pool.definition.pool.types:
+                self._describe(pool, places)
+                self._expect(pool, now)
         self.observer.place(nodes, places)
         limits = [(each.removals, each.keep) for each in pools]
         if limits != self._limits:
@@ -106,7 +107,8 @@ class Engine:
         if not self._acts:
             self.autoscaler.cluster_state.requests.clear()
             self.removable = [name for name in self.removable if name in result.scale_down.unneeded]
-        self._count_pending(now)
+        if self._pending_version != self.observer.observation.version:
+            self._pending_version, self.pending = self.observer.observation.version, self.autoscaler.pending_pods()
         return result
 
     def has_new_pods(self, now: int) -> bool:
@@ -117,19 +119,19 @@ class Engine:
     def _build(self, now: int) -> None:
         """Start over when groups come or go, keeping back-offs and the time for which nodes have been unneeded."""
         definitions = [each.definition for each in self._pools.values()]
-        groups = [group for each in definitions for group in each.groups.values()]
-        ranks = sorted((each.spec.priority, each.name) for each in definitions)
+        states = [definition.state for definition in definitions]
+        priorities = priorities_of([definition.pool for definition in definitions])
         startup = tuple(sorted({key for each in definitions for key in each.startup_taints}))
-        shape = (sorted(group.id for group in groups), ranks, startup)
+        shape = (sorted(group for state in states for group in state.groups.purchases), priorities, startup)
         if shape == self._shape:
             return
-        options = AutoscalingOptions(
-            expander=_EXPANDERS, scale_down_delay_after_add=0, salvo_scale_up=not self._acts, startup_taint=startup
-        )
+        options = AutoscalingOptions(expander=_EXPANDERS, scale_down_delay_after_add=0, startup_taint=startup)
         observation = self.observer.observation
         observation.dirty.update(observation.nodes)
-        context = ExpanderContext(priorities=_priorities(ranks))
-        new = StaticAutoscaler(options, groups, observation, now=now, expander_context=context)
+        context = ExpanderContext(priorities=priorities)
+        new = PoolAutoscaler(
+            options, states, observation, now=now, find_owner=self._find_owner, expander_context=context
+        )
         new.snapshot.profile.memo.max_bytes = MEMO_BYTES_PER_PROFILE
         counters = new.snapshot.cluster.table.counters
         counters.max_bytes, counters.max_remembered = COUNTER_BYTES, REMEMBERED_COUNTER_SHARES
@@ -138,31 +140,23 @@ class Engine:
         if self._autoscaler is not None:
             new.cluster_state.backoff = self._autoscaler.cluster_state.backoff
             new.scale_down.planner.unneeded.by_name = self._autoscaler.scale_down.planner.unneeded.by_name
-        self._autoscaler, self._shape, self._sources = new, shape, {}
+        self._autoscaler, self._shape = new, shape
 
     def _describe(self, pool: PoolInput, places: dict[str, Placement]) -> None:
-        """Tell the engine a pool's instances, and the range in which each of its groups may move."""
-        definition, inventory, observation = pool.definition, pool.inventory, self.observer.observation
+        """Tell the engine a pool's instances, and whether it may grow and shrink."""
+        state, inventory = pool.definition.state, pool.inventory
+        state.may_grow, state.may_shrink = pool.may_grow, not inventory.keeps
         instances: dict[str, list[Instance]] = defaultdict(list)
         sizes: Counter[str] = Counter()
         for member in inventory.members:
-            name = definition.type_of(member.node).name
-            instances[name].append(Instance(member.id, DELETING if member.leaving else RUNNING))
-            sizes[name] += not member.leaving
+            group = state.groups.group_of(member.node, member.zone)
+            instances[group].append(Instance(member.id, DELETING if member.leaving else RUNNING))
+            sizes[group] += not member.leaving
             if member.node is not None:
-                places[member.node.metadata.name] = (definition.groups[name].id, not member.leaving)
-        sizes[definition.pool.types[0].name] += inventory.size - sizes.total()
-        spare = 0 if inventory.keeps else max(0, inventory.size - definition.spec.min)
-        groups = self.autoscaler.table.groups
-        for kind in definition.pool.types:
-            source, size = definition.groups[kind.name], sizes[kind.name]
-            least, most = max(0, size - spare), size + (max(0, definition.room(kind, sizes)) if pool.may_grow else 0)
-            held = groups[source.id]
-            if self._sources.get(source.id) is not source or (held.min_size, held.max_size) != (least, most):
-                self._sources[source.id] = source
-                groups[source.id] = replace(source, min_size=least, max_size=most)
-                observation.version += 1
-            observation.set_group(source.id, GroupState(size, tuple(instances[kind.name])))
+                places[member.node.metadata.name] = (group, not member.leaving)
+        sizes[state.groups.group_of(None)] += inventory.size - sizes.total()
+        for group in state.groups.purchases:
+            self.observer.observation.set_group(group, GroupState(sizes[group], tuple(instances[group])))
 
     def _expect(self, pool: PoolInput, now: int) -> None:
         """The engine only waits for nodes that it has ordered itself. Tell it of those ordered by anyone else.
@@ -172,7 +166,7 @@ class Engine:
         state, definition = self.autoscaler.cluster_state, pool.definition
         startup = definition.startup_taints
         coming = Counter(
-            definition.groups[definition.type_of(each.node).name].id
+            definition.state.groups.group_of(each.node, each.zone)
             for each in pool.inventory.members
             if not each.leaving and (each.node is None or _is_starting(each.node, startup))
         )
@@ -187,7 +181,8 @@ class Engine:
             for seen in nodes:
                 name = pool_of(seen.group or "")
                 pool = self._pools[name]
-                if taken[name] < pool.removals.get(reason, 0) and not self._must_stay(seen.node.metadata.name, pool):
+                must_stay = seen.node.metadata.name in pool.keep or self.autoscaler.drains.must_stay(seen)
+                if taken[name] < pool.removals.get(reason, 0) and not must_stay:
                     taken[name] += 1
                     admitted[reason].append(seen)
         if self._acts:
@@ -195,48 +190,6 @@ class Engine:
         self.removable = sorted(seen.node.metadata.name for nodes in admitted.values() for seen in nodes)
         return (), ()
 
-    def _must_stay(self, node: str, pool: PoolInput) -> bool:
-        """The engine's own rules overlook do-not-disrupt on DaemonSet pods and on pods of very low priority."""
-        pods = self.observer.observation.pods_on(node)
-        return node in pool.keep or any(is_protected(pod.info.pod.metadata) for pod in pods)
-
-    def _count_pending(self, now: int) -> None:
-        observation, autoscaler = self.observer.observation, self.autoscaler
-        if observation.version == self._pending_version:
-            return
-        self._pending_version, self.pending = observation.version, Counter()
-        alike: dict[int, list[PodInfo]] = defaultdict(list)
-        for pod in observation.waiting.values():
-            if pod.unschedulable and pod.deleted is None:
-                alike[pod.info.shape.number].append(pod.info)
-        if not alike:
-            return
-        nodes = [seen for _, seen in sorted(observation.nodes.items())]
-        provider = TemplateProvider(autoscaler.options, TaintConfig(autoscaler.options))
-        snapshot = autoscaler.snapshot
-        fitting: set[tuple[str, int]] = set()
-        snapshot.fork()
-        try:
-            for group, template in provider.process(observation, nodes, autoscaler.table.groups, now).items():
-                snapshot.add(template.copy())
-                fitting.update(
-                    (pool_of(group), shape)
-                    for shape, pods in alike.items()
-                    if (pool_of(group), shape) not in fitting and snapshot.check(pods[0], template.name).is_success
-                )
-        finally:
-            snapshot.revert()
-        for name, shape in fitting:
-            self.pending[name] += len(alike[shape])
-
 
 def _is_starting(node: Node, startup_taints: Collection[str]) -> bool:
     return not is_ready(node) or any(taint.key in startup_taints for taint in node.spec.taints)
-
-
-def _priorities(ranks: Iterable[tuple[int, str]]) -> str:
-    """The priority expander's configuration."""
-    patterns: dict[int, list[str]] = defaultdict(list)
-    for priority, name in ranks:
-        patterns[priority].append(f"- ^{re.escape(name)}/\n")
-    return "".join(f"{priority}:\n{''.join(lines)}" for priority, lines in patterns.items())

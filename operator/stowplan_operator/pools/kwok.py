@@ -7,10 +7,9 @@ meets its own nodes instead of doubling them.
 
 from __future__ import annotations
 
-from collections import Counter
-from collections.abc import Collection
+from collections.abc import Collection, Sequence
 from http import HTTPStatus
-from itertools import count, islice
+from itertools import count
 from typing import Any, Final
 
 import msgspec
@@ -43,22 +42,24 @@ class KwokNodes:
     async def read(self) -> Inventory:
         """A node that kwok has never made ready counts as not registered, so the start-up timeout applies to it."""
         members = tuple(
-            Member(instance_id(node), node if has_started(node) else None, self._view.is_deleted(node))
+            Member(
+                instance_id(node),
+                node if has_started(node) else None,
+                self._view.is_deleted(node),
+                node.metadata.labels.get(ZONE_LABEL, ""),
+            )
             for node in self._nodes()
         )
         return Inventory(size=sum(not each.leaving for each in members), members=members, owns=True)
 
-    async def grow(self, size: int, amount: int) -> None:
-        """Each node goes to the zone with the fewest, as in a simulation."""
+    async def grow(self, size: int, offers: Sequence[Offer]) -> None:
+        """Create a node in the zone of each offer."""
         existing, prefix = self._view.nodes, f"kwok-{self._definition.name}"
         fake = self._view.created + sum(bool(_pool_uid(node)) for node in existing.values())
         free = (name for number in count() if (name := f"{prefix}-{number}") not in existing)
-        zones = Counter(node.metadata.labels.get(ZONE_LABEL, "") for node in self._nodes())
-        for made, name in enumerate(islice(free, amount)):
+        for made, (offer, name) in enumerate(zip(offers, free, strict=False)):
             if fake + made >= self._most:
                 raise PoolError(SCALE_UP_FAILED, f"the operator's --max-kwok-nodes ({self._most}) is reached")
-            offer = min(self._definition.pool.types[0].offers, key=lambda each: zones[each.zone])
-            zones[offer.zone] += 1
             reply = await self._client.call(Call("POST", NODES.path(), body=encode(self._manifest(name, offer))))
             if reply.status != HTTPStatus.CONFLICT:
                 self._view.wrote_node(reply.sure().json())

@@ -4,21 +4,18 @@ from __future__ import annotations
 
 from collections.abc import Iterable, Mapping
 from itertools import count
-from typing import Any, Final, TypeVar
+from typing import Any
 
 from msgspec.structs import replace
 
 from stowplan_autoscaling.supply.cluster_autoscaler.observation import Observation
-from stowplan_autoscaling.supply.cluster_autoscaler.pods import SAFE_TO_EVICT
 from stowplan_autoscaling.supply.cluster_autoscaler.scale_down.eligibility import SCALE_DOWN_DISABLED_KEY
+from stowplan_autoscaling.supply.own_pools.drains import is_protected
+from stowplan_autoscaling.supply.own_pools.profiles import OWNERS
 from stowplan_scheduler.objects import Node, Pod, key_of
 from stowplan_scheduler.timestamps import parse_time
 
-from .view import Delta, LivePod, is_protected, is_unschedulable, local_volumes
-
-_OWNERS: Final = frozenset({"ReplicaSet", "ReplicationController", "StatefulSet", "Job", "DaemonSet"})
-
-T = TypeVar("T", Node, LivePod)
+from .view import Delta, LivePod, is_unschedulable, local_volumes
 
 Placement = tuple[str | None, bool]
 """A node's group, and whether its instance is still wanted."""
@@ -66,8 +63,6 @@ class Observer:
         if is_gone:
             observation.remove_pod(meta.uid)
             return
-        if is_protected(meta):
-            pod = _annotated(pod, SAFE_TO_EVICT, "false")
         held, unschedulable = observation.pods.get(meta.uid), is_unschedulable(pod)
         if held is not None and held.unschedulable == unschedulable and _is_same_pod(held.info.pod, pod):
             return
@@ -82,9 +77,9 @@ class Observer:
 
     def _take_other(self, kind: str, found: Any, *, is_gone: bool) -> None:
         observation, key = self.observation, key_of(found.metadata)
-        if kind in _OWNERS and is_gone:
+        if kind in OWNERS and is_gone:
             observation.remove_owner(kind, key)
-        elif kind in _OWNERS:
+        elif kind in OWNERS:
             observation.set_owner(kind, key, None)
         if kind == "PodDisruptionBudget":
             _update(self._budgets, key, None if is_gone else found)
@@ -94,7 +89,10 @@ class Observer:
             if is_gone or held is None or (held.spec, held.metadata.uid) != (found.spec, found.metadata.uid):
                 _update(self._daemon_sets, key, None if is_gone else found)
                 observation.set_daemon_sets(self._daemon_sets.values())
-        elif kind not in _OWNERS:
+        elif kind in OWNERS:
+            # A profile's default spread takes its selector from the pod's owner.
+            (observation.stores.remove if is_gone else observation.stores.put)(found)
+        else:
             (observation.stores.remove if is_gone else observation.stores.put)(found)
             observation.version += 1
 
@@ -110,7 +108,7 @@ def _time(text: str | None) -> int | None:
     return None if text is None else parse_time(text)
 
 
-def _annotated(found: T, key: str, value: str) -> T:
+def _annotated(found: Node, key: str, value: str) -> Node:
     return replace(found, metadata=replace(found.metadata, annotations={**found.metadata.annotations, key: value}))
 
 

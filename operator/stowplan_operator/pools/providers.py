@@ -2,10 +2,11 @@
 
 from __future__ import annotations
 
-from collections.abc import Collection, Iterable
+from collections.abc import Collection, Iterable, Sequence
 from dataclasses import dataclass
 from typing import Protocol
 
+from stowplan_autoscaling.supply.pools import Offer
 from stowplan_scheduler.objects import Node
 
 from .definition import Definition
@@ -22,6 +23,8 @@ class Member:
     id: str
     node: Node | None = None
     leaving: bool = False
+    zone: str = ""
+    """The zone of an instance without a node, if the pool has chosen one."""
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -51,8 +54,8 @@ class Provider(Protocol):
     async def read(self) -> Inventory:
         """The current state."""
 
-    async def grow(self, size: int, amount: int) -> None:
-        """Go from `size`, as last read, to `size + amount`."""
+    async def grow(self, size: int, offers: Sequence[Offer]) -> None:
+        """Add a node for each offer to the `size` that was last read."""
 
     async def release(self, ids: Collection[str]) -> None:
         """Remove exactly these instances, and shrink by as many."""

@@ -23,6 +23,7 @@ PAUSED: Final = "Paused"
 STARTUP_TIMEOUT: Final = "StartupTimeout"
 CLUSTER_UNHEALTHY: Final = "ClusterUnhealthy"
 NODE_NOT_REMOVED: Final = "NodeNotRemoved"
+USELESS_SCALE_UPS: Final = "UselessScaleUps"
 NODES_SHARED: Final = "NodesShared"
 
 SCALED_UP: Final = "ScaledUp"
@@ -58,6 +59,8 @@ class Figures:
     desired: int = 0
     most: int = 0
     pending: int = 0
+    unhelped: int = 0
+    """Those of the pending pods for which max or limits leave no node."""
     cost: float = 0.0
     add: int = 0
     remove: tuple[str, ...] = ()

@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-from collections import Counter
 from collections.abc import Collection, Mapping
 from dataclasses import dataclass, field, replace
 from typing import Any, Final, Protocol
@@ -10,14 +9,15 @@ from typing import Any, Final, Protocol
 from stowplan_autoscaling.kernel import MINUTE
 from stowplan_autoscaling.supply.cluster_autoscaler.readiness import is_ready
 from stowplan_autoscaling.supply.loops.pool_rules import EMPTY, UNDERUTILIZED
-from stowplan_autoscaling.supply.pools import INSTANCE_TYPE_LABEL
+from stowplan_autoscaling.supply.own_pools.groups import NodeKind
+from stowplan_autoscaling.supply.own_pools.pool import PoolState
 from stowplan_scheduler.objects import Node
 
 from .definition import Definition
 from .drain import Drain
 from .engine import PoolInput
 from .providers import Inventory, Provider
-from .report import Figures, PoolError, node_count
+from .report import Figures, PoolError
 
 RETRY_DRAIN_AFTER: Final = 5 * MINUTE
 REMOVAL_TIME: Final = 10 * MINUTE
@@ -62,8 +62,17 @@ class RunningPool:
     """When, by node."""
     released: dict[str, int] = field(default_factory=dict)
     """When each node that is still there was first seen as released."""
-    advice: tuple[int, tuple[str, ...]] = (0, ())
-    """What the last events recommended to add and to remove."""
+    advice: Figures = field(default_factory=Figures)
+    """What the last events recommended."""
+    node_kinds: set[NodeKind] = field(default_factory=set)
+    """The nodes that the definition or the refusal of a pool without a provider rests on."""
+    note: str = ""
+
+    @property
+    def state(self) -> PoolState:
+        """Return what the engine has learnt about a valid pool."""
+        assert self.definition is not None
+        return self.definition.state
 
     @property
     def nodes(self) -> list[Node]:
@@ -113,23 +122,15 @@ class RunningPool:
             keep=frozenset(leaving | self.failed_drains.keys()),
         )
 
-    def room(self) -> int:
-        """How many more nodes max and limits allow, of the type that leaves most."""
-        definition, inventory = self.definition, self.inventory
-        assert definition is not None
-        assert inventory is not None
-        sizes = Counter(definition.type_of(each.node).name for each in inventory.members if not each.leaving)
-        sizes[definition.pool.types[0].name] += inventory.size - sizes.total()
-        return max(definition.room(kind, sizes) for kind in definition.pool.types)
-
     def figures(self, pending: int, added: Mapping[str, int], removable: Collection[str]) -> Figures:
         """`added`: nodes by group that the scan has added, or would add. `removable`: nodes that it would remove."""
         definition, inventory = self.definition, self.inventory
         assert definition is not None
         assert inventory is not None
-        leaving, nodes, room = self.leaving, self.nodes, self.room()
+        leaving, nodes, room = self.leaving, self.nodes, self.state.room
         ready = sum(is_ready(node) and node.metadata.name not in leaving for node in nodes)
-        prices = [group.price or 0.0 for group in definition.groups.values() for _ in range(added.get(group.id, 0))]
+        purchases = self.state.groups.purchases
+        prices = [offer.price for group, (_, offer) in purchases.items() for _ in range(added.get(group, 0))]
         figures = Figures(
             ready=ready,
             starting=sum(not each.leaving for each in inventory.members) - ready - len(self.drains),
@@ -137,11 +138,11 @@ class RunningPool:
             desired=inventory.size + len(prices),
             most=inventory.size + room,
             pending=pending,
-            cost=sum(map(definition.price_of, nodes)),
+            cost=definition.prices.total(nodes, self.state.groups),
         )
         if definition.acts:
             return replace(figures, starting=max(0, figures.starting))
-        cheapest = min(group.price or 0.0 for group in definition.groups.values())
+        cheapest = min((offer.price for _, offer in purchases.values()), default=0.0)
         prices = [*prices, *[cheapest] * (definition.spec.min - inventory.size - len(prices))][: max(0, room)]
         gone = [node for node in nodes if node.metadata.name in removable]
         return replace(
@@ -149,22 +150,5 @@ class RunningPool:
             desired=inventory.size + len(prices) - len(gone),
             add=len(prices),
             remove=tuple(sorted(node.metadata.name for node in gone)),
-            savings=sum(map(definition.price_of, gone)) - sum(prices),
+            savings=definition.prices.total(gone, self.state.groups) - sum(prices),
         )
-
-    def note(self) -> str:
-        """Limitations that a reader of the figures should know about."""
-        definition, inventory = self.definition, self.inventory
-        if definition is None or inventory is None:
-            return ""
-        notes = [f"no scale-down: {inventory.keeps}"] if inventory.keeps else []
-        notes += [inventory.note] if inventory.note else []
-        first = definition.pool.types[0].name
-        others = sum(
-            node.metadata.labels.get(INSTANCE_TYPE_LABEL, first) not in definition.groups for node in self.nodes
-        )
-        if others:
-            notes.append(f"{node_count(others)} of instance types not in spec.machines priced as {first}")
-        if not definition.acts and not inventory.members:
-            notes.append("no node matches the pool (see spec.nodeSelector)")
-        return "; ".join(notes)

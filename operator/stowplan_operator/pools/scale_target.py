@@ -9,12 +9,13 @@ Replicas are always written as an absolute number, computed from a fresh read an
 
 from __future__ import annotations
 
-from collections.abc import Collection, Iterable
+from collections.abc import Collection, Iterable, Sequence
 from http import HTTPStatus
 from typing import Any, Final, NamedTuple
 
 import msgspec
 
+from stowplan_autoscaling.supply.pools import Offer
 from stowplan_operator.api.call import MERGE_PATCH, Call, Caller, encode
 from stowplan_operator.api.kinds import Resource
 from stowplan_operator.api.pool_rights import scale_rights
@@ -179,13 +180,13 @@ class ScaledObject:
             note=f"a pause would go unnoticed: the operator may not get {self._target}" if is_paused is None else "",
         )
 
-    async def grow(self, size: int, amount: int) -> None:
+    async def grow(self, size: int, offers: Sequence[Offer]) -> None:
         """Add replicas, and retry conflicts while the replicas are as expected: status updates cause them too."""
         for _ in range(_ATTEMPTS):
             state = _State(await self._scale())
             if state.replicas != size:
                 raise NotNowError("someone else has changed the replicas")
-            if await self._resize(state, size + amount):
+            if await self._resize(state, size + len(offers)):
                 return
         raise NotNowError("the target keeps changing")
 

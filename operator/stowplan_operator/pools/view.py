@@ -8,11 +8,10 @@ from typing import Any, Final
 import msgspec
 
 from stowplan_autoscaling.cluster.objects.daemon_set import DaemonSet
-from stowplan_autoscaling.supply.karpenter.labels import DO_NOT_DISRUPT
 from stowplan_operator.api.kinds import PODS, WATCHED, Resource
 from stowplan_operator.api.pool_rights import POOLS
 from stowplan_operator.api.store import Change, number_of
-from stowplan_scheduler.objects import Node, ObjectMeta, Pod, PodSpec, Volume, key_of
+from stowplan_scheduler.objects import Namespace, Node, ObjectMeta, Pod, PodSpec, PodTemplateSpec, Volume, key_of
 from stowplan_scheduler.objects.meta import ApiStruct
 
 
@@ -35,8 +34,13 @@ class LivePod(Pod, frozen=True, kw_only=True):
     spec: _PodSpec = _PodSpec()
 
 
+class _JobSpec(ApiStruct, frozen=True, kw_only=True):
+    template: PodTemplateSpec | None = None
+
+
 class _Job(ApiStruct, frozen=True, kw_only=True):
     metadata: ObjectMeta = ObjectMeta()
+    spec: _JobSpec = _JobSpec()
 
 
 KINDS: Final = (
@@ -46,6 +50,9 @@ KINDS: Final = (
     msgspec.structs.replace(PODS, type=LivePod),
 )
 """Without devices: a pod with a ResourceClaim fits nowhere, so it gets no new node and keeps the one that it has."""
+
+DISPENSABLE: Final = ("Service", "PodGroup")
+"""Only the rules of some profiles read these kinds. Older roles do not grant them, and their pools keep running."""
 
 Delta = tuple[str, Any, bool]
 """Kind, object, and whether it is gone."""
@@ -66,11 +73,6 @@ def is_unschedulable(pod: Pod) -> bool:
         (each.type, each.status, each.reason) == ("PodScheduled", "False", "Unschedulable")
         for each in pod.status.conditions
     )
-
-
-def is_protected(meta: ObjectMeta) -> bool:
-    """Whether a pod or node is annotated do-not-disrupt. A duration as value counts as "true"."""
-    return meta.annotations.get(DO_NOT_DISRUPT, "false") != "false"
 
 
 class ClusterView:
@@ -96,6 +98,15 @@ class ClusterView:
     def is_behind(self) -> bool:
         """Whether the watch has yet to show one of our own writes to a node."""
         return self._node_version < self._written_version
+
+    @property
+    def namespaces(self) -> Mapping[str, Namespace]:
+        """Return the namespaces by name."""
+        return self._objects["Namespace"]
+
+    def find_owner(self, kind: str, key: str) -> Any:
+        """Return the workload of a kind and a namespace/name, or None."""
+        return self._objects[kind].get(key)
 
     def is_deleted(self, node: Node) -> bool:
         """Whether it is being deleted, or is gone already."""

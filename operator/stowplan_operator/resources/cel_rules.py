@@ -174,6 +174,12 @@ def _node_pool_only() -> tuple[Rule, ...]:
             message="target is required in mode Scale",
             field=".target",
         ),
+        Rule(
+            at="spec",
+            rule="!has(self.mode) || self.mode == 'Recommend' || (has(self.machines) && size(self.machines) > 0)",
+            message="machines is required in modes Scale and Kwok",
+            field=".machines",
+        ),
         Rule(at="spec.labels", rule=rule, message=message),
         Rule(at="spec.machines[].labels", rule=rule, message=message),
         *(

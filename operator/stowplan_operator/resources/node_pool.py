@@ -27,9 +27,11 @@ LISTED_NODES: Final = 20
 """Most node names in status."""
 
 
-def _as_simulated(name: str) -> Any:
-    """The field of the same name of a Simulation's pool: its default, limits and description."""
-    return copy(SimulatedPool.model_fields[name])
+def _as_simulated(name: str, description: str = "") -> Any:
+    """The field of the same name of a Simulation's pool: its default, limits and, unless given, description."""
+    field = copy(SimulatedPool.model_fields[name])
+    field.description = description or field.description
+    return field
 
 
 def _only_simulated(name: str) -> Any:
@@ -75,25 +77,27 @@ class NodePoolSpec(Part):
         max_length=16,
     )
     autoscaling: Autoscaling = option({}, "Timing and thresholds.")
-    machines: Annotated[tuple[InstanceType, ...], FromList] = needed(
-        "Instance types for the pool's nodes. The Cluster Autoscaler takes one per pool. In mode Recommend, a type "
-        "without cpu or memory gets its capacity from existing nodes. The other modes require both. The operator "
-        "reads no catalog or price book for a pool, so a type without a price gets an estimate.",
-        min_length=1,
+    machines: Annotated[tuple[InstanceType, ...], FromList] = parts(
+        "Instance types that the pool may add. Modes Scale and Kwok require exactly one, with cpu and memory. Mode "
+        "Recommend takes from the pool's nodes whatever is left out, even the whole list. Write a price in quotes, "
+        'such as "0.192". The operator reads no catalog or price book for a pool, so a type without a price gets an '
+        "estimate.",
         max_length=256,
     )
     capacity_types: Annotated[tuple[CapacityType, ...], FromList] = _as_simulated("capacity_types")
-    zones: Names = _as_simulated("zones")
-    min: int = _as_simulated("min")
-    max: int | None = _as_simulated("max")
+    zones: Names = _as_simulated(
+        "zones", "Zones of new nodes. Empty: those of the pool's nodes. In mode Scale, the target chooses."
+    )
+    min: int = _as_simulated("min", "Minimum number of nodes.")
+    max: int | None = _as_simulated("max", "Maximum number of nodes. Absent: 1000.")
     initial: int | None = _only_simulated("initial")
     labels: Labels = _as_simulated("labels")
     taints: Annotated[tuple[Taint, ...], FromList] = _as_simulated("taints")
     startup_taints: Annotated[tuple[Taint, ...], FromList] = _as_simulated("startup_taints")
     weight: int = _only_simulated("weight")
-    limits: Amounts = _as_simulated("limits")
+    limits: Amounts = _as_simulated("limits", "Maximum total resources of the pool's nodes.")
     disruption: Disruption = _as_simulated("disruption")
-    priority: int = _as_simulated("priority")
+    priority: int = _as_simulated("priority", "Of several pools that fit a pod, the one with the highest value grows.")
     provider: ProviderSpec = option(
         {}, "How long instances take to launch and terminate. These times only affect simulations."
     )
@@ -127,7 +131,7 @@ class NodePool(Part):
     api_version: Literal["stowplan.io/v1alpha1"] = needed("stowplan.io/v1alpha1.")
     kind: Literal["NodePool"] = needed("NodePool.")
     metadata: ObjectMeta = needed("Standard object metadata.")
-    spec: NodePoolSpec = needed("The pool.")
+    spec: NodePoolSpec = option({}, "The pool.")
     status: NodePoolStatus = option({}, "What the pool has and does.")
 
 

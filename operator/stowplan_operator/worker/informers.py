@@ -46,12 +46,15 @@ class Informers:
         kinds: Sequence[Resource] = WATCHED,
         clock: Callable[[], float] = time.monotonic,
         on_devices: Callable[[str], None] = lambda _: None,
+        dispensable: Sequence[str] = (),
     ) -> None:
         """`kinds` in the order in which the sink is to be told of what is there at the start.
 
         `on_devices` is told why the kinds of dynamic resource allocation cannot be watched, and "" once they can.
+        The kinds of `dispensable` count as empty while RBAC forbids them.
         """
         self._client = client
+        self._dispensable = dispensable
         self._on_devices = on_devices
         self._absent: dict[str, str] = {}
         """The device kinds that are not watched, and what that means for pods with claims ("" if nothing)."""
@@ -122,11 +125,11 @@ class Informers:
     async def _watch(self, resource: Resource, reflector: Reflector) -> None:
         """Device kinds are optional: clusters before 1.34 do not serve them, and an older ClusterRole lacks some."""
         kind, pause = resource.kind, _PAUSE
-        while resource.group == RESOURCE_CLAIMS.group:
+        while resource.group == RESOURCE_CLAIMS.group or kind in self._dispensable:
             reply = await self._client.call(Call("GET", resource.path(), (("limit", "1"),)))
             if reply.status in {403, 404}:
                 self._reflectors.pop(kind, None)
-                self._absent[kind] = _why_absent(resource, reply.status)
+                self._absent[kind] = "" if kind in self._dispensable else _why_absent(resource, reply.status)
                 if not self._told:
                     self._is_listed(kind)
                 self._tell_devices()

@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Collection, Iterator, Mapping, Sequence
 from typing import Final
 
-from stowplan_autoscaling.ecosystem.clouds import group_labels, spot_labels
+from stowplan_autoscaling.ecosystem.clouds import group_labels
 from stowplan_autoscaling.loading.known import labels_of_node
 from stowplan_autoscaling.loading.manifests import Manifest
 from stowplan_autoscaling.loading.node_groups import GROUP_LABEL
@@ -14,19 +14,17 @@ from stowplan_autoscaling.prices import Offering
 from stowplan_autoscaling.spec.errors import some_of
 from stowplan_autoscaling.spec.node_pools import NodePool
 from stowplan_autoscaling.supply.pools import (
-    CAPACITY_TYPE_LABEL,
     INSTANCE_TYPE_LABEL,
     KARPENTER_POOL_LABEL,
-    ON_DEMAND,
     POOL_LABEL,
     SPOT,
     Pool,
+    capacity_type_of,
 )
 from stowplan_autoscaling.text.terms import Term
 from stowplan_scheduler.names import REGION_LABEL, ZONE_LABEL
 
 POOL_LABELS: Final = (POOL_LABEL, KARPENTER_POOL_LABEL, *group_labels())
-_SPOT_LABELS: Final = frozenset({(CAPACITY_TYPE_LABEL, SPOT), *spot_labels()})
 
 _OF_MACHINES: Final = (*SET_ELSEWHERE, "beta.kubernetes.io", "karpenter.", "topology.", "stowplan.io")
 """Labels with one of these in their names follow from the machine or its place; the region is the same for all."""
@@ -36,8 +34,7 @@ Labels = Mapping[str, str]
 
 def offering_of(labels: Labels) -> Offering:
     """What a node was bought as, as Karpenter, EKS, GKE and AKS say it."""
-    terms = ON_DEMAND if _SPOT_LABELS.isdisjoint(labels.items()) else SPOT
-    return Offering(labels.get(INSTANCE_TYPE_LABEL, ""), labels.get(ZONE_LABEL, ""), terms)
+    return Offering(labels.get(INSTANCE_TYPE_LABEL, ""), labels.get(ZONE_LABEL, ""), capacity_type_of(labels))
 
 
 def members_of(name: str, objects: Sequence[Manifest], keys: Sequence[str] = POOL_LABELS) -> dict[str, Manifest]:
@@ -65,7 +62,7 @@ def completed(pool: NodePool, nodes: Collection[Manifest], of_types: Collection[
         for key, value in first.items()
         if all(each.get(key) == value for each in others) and key not in of_types
         if key == REGION_LABEL or not any(part in key for part in _OF_MACHINES)
-        if SPOT in pool.capacity_types or (key, value) not in _SPOT_LABELS
+        if SPOT in pool.capacity_types or capacity_type_of({key: value}) != SPOT
     }
     zones = pool.zones or tuple(sorted({each[ZONE_LABEL] for each in members if each.get(ZONE_LABEL)}))
     return pool.model_copy(update={"zones": zones, "labels": {**shared, **pool.labels}})

@@ -46,7 +46,8 @@ def priorities_of(pools: Sequence[Pool]) -> str:
     """The ConfigMap of the priority expander: pools by priority, by exact name."""
     by_priority: dict[int, list[str]] = {}
     for pool in pools:
-        by_priority.setdefault(pool.spec.priority, []).append(f"^{re.escape(pool.name)}$")
+        end = "$" if pool.operation is None else "(/|$)"
+        by_priority.setdefault(pool.spec.priority, []).append(f"^{re.escape(pool.name)}{end}")
     return "".join(
         f"{priority}:\n" + "".join(f"- {name}\n" for name in names) for priority, names in by_priority.items()
     )

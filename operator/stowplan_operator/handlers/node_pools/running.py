@@ -27,7 +27,8 @@ from stowplan_operator.pools import report as words
 from stowplan_operator.pools.controller import SOON, PoolController
 from stowplan_operator.pools.report import PoolError, PoolEvent
 from stowplan_operator.pools.settings import PoolSettings
-from stowplan_operator.pools.view import KINDS, ClusterView
+from stowplan_operator.pools.view import DISPENSABLE, KINDS, ClusterView
+from stowplan_operator.pools.workers import NO_PROFILES, LiveProfiles
 from stowplan_operator.worker.informers import Informers
 
 from .metrics import PoolMetrics
@@ -78,15 +79,18 @@ class NodePools:
         self._may_write = may_write
         self._wake = asyncio.Event()
         self._view = ClusterView(self._wake.set)
-        self._informers = Informers(client, self._view, kinds=KINDS)
+        self._informers = Informers(client, self._view, kinds=KINDS, dispensable=DISPENSABLE)
         self._controller = PoolController(_Fenced(client, may_write), self._view, settings, namespace, self._emit)
         self._writer = StatusWriter(client, events, objects)
         self._generations: dict[str, int] | None = None
         self._queued = 0
+        self._profiles = NO_PROFILES
         self._written_at: dict[str, float] = {}
 
-    def want(self, pools: Iterable[Observed], workers: Iterable[WorkerReport]) -> None:
-        """Scan soon if a pool has changed or the workers' queues have grown."""
+    def want(
+        self, pools: Iterable[Observed], workers: Iterable[WorkerReport], profiles: LiveProfiles = NO_PROFILES
+    ) -> None:
+        """Scan soon if a pool or a profile has changed, or the workers' queues have grown."""
         generations = {each.uid: each.generation for each in pools}
         queued = sum(
             worker.pending.get(name, 0)
@@ -94,9 +98,9 @@ class NodePools:
             for name, profile in worker.profiles.items()
             if worker.is_leading and profile.mode == "Active"
         )
-        if generations != self._generations or queued > self._queued:
+        if generations != self._generations or queued > self._queued or profiles != self._profiles:
             self._wake.set()
-        self._generations, self._queued = generations, queued
+        self._generations, self._queued, self._profiles = generations, queued, profiles
 
     async def run(self) -> None:
         """The cluster is watched from the first pool on; from the start if pools may act, to undo their leftovers."""
@@ -143,7 +147,10 @@ class NodePools:
         blind = self._blindness()
         if blind is None:
             with self._metrics.seconds.time():
-                delay = await self._controller.scan(self._pools(), time.time_ns(), queued=self._queued) / 1e9
+                scan = self._controller.scan(
+                    self._pools(), time.time_ns(), queued=self._queued, profiles=self._profiles
+                )
+                delay = await scan / 1e9
         elif is_early and blind.reason == words.STARTING:
             return 0.2
         else:

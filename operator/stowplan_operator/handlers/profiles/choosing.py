@@ -11,9 +11,10 @@ together.
 from __future__ import annotations
 
 from collections.abc import Iterable, Mapping, Sequence
-from dataclasses import dataclass
+from dataclasses import dataclass, field
 from typing import Any, Final, Protocol
 
+from stowplan_autoscaling.supply.own_pools.profiles import ProfileRules
 from stowplan_operator.handlers.observed import Observed, mapping
 from stowplan_operator.worker.settings import Mode
 
@@ -52,6 +53,7 @@ class Compiled:
     payload: Any = None
     strategy: str = ""
     kubernetes_version: str | None = None
+    rules: ProfileRules = field(default_factory=ProfileRules)
     warnings: str = ""
 
 

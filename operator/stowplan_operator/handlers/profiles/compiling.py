@@ -12,6 +12,7 @@ from collections.abc import Callable, Hashable, Mapping, Sequence
 from types import MappingProxyType
 from typing import Any, Final, Generic, TypeVar
 
+from stowplan_autoscaling.supply.own_pools.profiles import ProfileRules
 from stowplan_operator.handlers.names import API_VERSION, PROFILE
 from stowplan_operator.handlers.observed import mapping, text
 from stowplan_operator.net import DEFAULT_RULES, UrlRules
@@ -31,7 +32,9 @@ from stowplan_operator.resources.examination import examine
 from stowplan_operator.resources.problems import refuse
 from stowplan_operator.resources.profile_warnings import profile_warnings
 from stowplan_operator.resources.scheduler_profile import FIT
+from stowplan_scheduler.config import effective_profiles, load_configuration
 from stowplan_scheduler.framework.handle import PluginFactory
+from stowplan_scheduler.profiles import plugin_traits
 
 from .choosing import Compiled, Member, ProblemError
 
@@ -101,8 +104,15 @@ class ProfileCompiler:
             payload=profile,
             strategy=_strategy(profile),
             kubernetes_version=profile.spec.kubernetes_version,
+            rules=self._rules(profile),
             warnings=summary(profile_warnings(profile.spec, self._third_party)),
         )
+
+    def _rules(self, profile: SchedulerProfile) -> ProfileRules:
+        traits = plugin_traits(self._third_party)
+        document = compile_group([profile], self._third_party, self._urls)
+        configuration = load_configuration(document, extra_plugins=traits)
+        return ProfileRules.of(effective_profiles(configuration, traits)[0])
 
     def _together(self, members: Sequence[Member]) -> dict[str, Any]:
         profiles = [_named(name, index, compiled.payload) for index, (name, compiled) in enumerate(members)]

@@ -79,8 +79,8 @@ class MemoryStore:
 
     async def save(self, memory: Memory) -> float:
         """Write it if it differs; 0, or the seconds that this has to wait. Raises ApiError."""
-        served = _scheduler_names(memory)
-        known = dict.fromkeys([*self.deleted, *sorted(_scheduler_names(self.memory))])
+        served = scheduler_names(memory)
+        known = dict.fromkeys([*self.deleted, *sorted(scheduler_names(self.memory))])
         deleted = tuple(name for name in known if name not in served)
         stored = replace(encode_memory(memory), deleted=deleted[-_MOST_DELETED:])
         if self._written is None or stored.left_out != self._written.left_out:
@@ -156,7 +156,7 @@ class MemoryStore:
         return self._there != before
 
 
-def _scheduler_names(memory: Memory) -> set[str]:
+def scheduler_names(memory: Memory) -> set[str]:
     """Return the names under which profiles have scheduled pods, except the one that kube-scheduler takes back."""
     names = {text(entry.spec.get("schedulerName")) for entry in memory.values() if entry.active}
     return names - {"", DEFAULT_SCHEDULER_NAME}

@@ -1,0 +1,272 @@
+"""The Cluster Autoscaler's loop with the rules of stowplan.io NodePools."""
+
+from __future__ import annotations
+
+from collections import defaultdict
+from collections.abc import Iterable, Mapping, Sequence
+from functools import cache
+from typing import Final
+
+from stowplan_autoscaling.supply.cluster_autoscaler.decisions import NOT_NEEDED, LoopResult, ScaleUpStatus
+from stowplan_autoscaling.supply.cluster_autoscaler.expanders import ExpanderChain, ExpanderContext
+from stowplan_autoscaling.supply.cluster_autoscaler.filters import filter_profile
+from stowplan_autoscaling.supply.cluster_autoscaler.hinting import HintingSimulator
+from stowplan_autoscaling.supply.cluster_autoscaler.node_groups import NodeGroup
+from stowplan_autoscaling.supply.cluster_autoscaler.observation import Observation, ObservedNode
+from stowplan_autoscaling.supply.cluster_autoscaler.options import AutoscalingOptions
+from stowplan_autoscaling.supply.cluster_autoscaler.scale_down import ActuationStatus
+from stowplan_autoscaling.supply.cluster_autoscaler.static_autoscaler import StaticAutoscaler
+from stowplan_autoscaling.supply.cluster_autoscaler.templates import TemplateNode
+from stowplan_scheduler.framework.pod_info import PodInfo, PodShape
+from stowplan_scheduler.framework.runtime import Profile
+from stowplan_scheduler.objects import Pod
+
+from .drains import PoolDrains
+from .guard import Needs, needs_of
+from .parts import PoolOrchestrator, PoolPendingPods, PoolSnapshot, PoolTemplates
+from .pool import PoolState
+from .profiles import FindOwner, PodProfiles, Profiles
+
+_SPREADING_PLUGINS: Final = frozenset({"PodTopologySpread", "InterPodAffinity"})
+
+
+class PoolAutoscaler(StaticAutoscaler):
+    """An autoscaler for pools, and in a simulation also for the `other_groups` of a real Cluster Autoscaler."""
+
+    snapshot_type = PoolSnapshot
+    snapshot: PoolSnapshot
+
+    def __init__(
+        self,
+        options: AutoscalingOptions,
+        pools: Sequence[PoolState],
+        observation: Observation,
+        *,
+        now: int,
+        expander_context: ExpanderContext,
+        find_owner: FindOwner,
+        other_groups: Iterable[NodeGroup] = (),
+    ) -> None:
+        groups = [*other_groups, *(group for pool in pools for group in pool.node_groups())]
+        super().__init__(options, groups, observation, now=now, expander_context=expander_context)
+        self._pools: Sequence[PoolState] = ()
+        self._by_group: dict[str, PoolState] = {}
+        self._profiles = PodProfiles(observation, find_owner)
+        self._filters: dict[str, Profile] = {}
+        self._now = now
+        self._bounds: list[tuple[int, int]] = []
+        self._new_nodes: Mapping[str, TemplateNode] = {}
+        self._new_nodes_version = -1
+        self.drains = PoolDrains(observation, self._by_group, self._profiles)
+        self.scale_down.rules.further_rule = self.drains.blocks
+        self.scale_down.planner.room_for = self.drains.room_for
+        expanders = ExpanderChain(options.expander, expander_context)
+        orchestrator = PoolOrchestrator(options, self.table, self.cluster_state, self.snapshot, expanders)
+        self._templates: PoolTemplates = PoolTemplates(options, self._taints)
+        self._templates.pools = orchestrator.pools = self._by_group
+        self._orchestrator = orchestrator
+        self._pending: PoolPendingPods = PoolPendingPods(options)
+        self._pending.profiles = self._profiles
+        self.set_pools(pools)
+
+    def set_pools(self, pools: Sequence[PoolState]) -> None:
+        """Take in new generations of the pools. The ids of their groups must be the same as before."""
+        if pools == self._pools:
+            return
+        self._pools = pools
+        for pool in pools:
+            for group in pool.node_groups():
+                self.table.groups[group.id], self._by_group[group.id] = group, pool
+        self._sort_nodes()
+        self.observation.version += 1
+
+    def set_profiles(self, profiles: Profiles) -> None:
+        """Take in the cluster's SchedulerProfiles."""
+        if profiles == self._profiles.profiles:
+            return
+        self._profiles.profiles = profiles
+        stores, sees_devices = self.observation.stores, self.options.enable_dynamic_resource_allocation
+        self._filters = {}
+        for name, rules in profiles.rules.items():
+            if rules.hard_args:
+                self._filters[name] = filter_profile(None, stores, sees_devices=sees_devices, args=rules.hard_args)
+                self._filters[name].memo.max_bytes = self.snapshot.profile.memo.max_bytes
+        self.snapshot.profile_of = self._filters_of
+        for name in self.observation.nodes:
+            self.scale_down.planner.recheck(name)
+        self.scale_down.forget_findings()
+        self.observation.version += 1
+
+    def run_once(self, now: int) -> LoopResult:
+        """Run one loop."""
+        self._now = now
+        return super().run_once(now)
+
+    def pending_pods(self) -> dict[str, set[str]]:
+        """Return the UIDs of the unschedulable pods that would fit on a new node, by the name of the pool."""
+        found: dict[str, set[str]] = defaultdict(set)
+        batches = self._waiting_batches()
+        if not batches:
+            return found
+        self.snapshot.fork()
+        try:
+            self.snapshot.reserve(template.name for template in self._new_nodes.values())
+            for group, template in self._new_nodes.items():
+                fitting = found[self._by_group[group].name]
+                left = [pods for pods in batches if pods[0].uid not in fitting]
+                statuses = self.snapshot.check_template((pods[0] for pods in left), template)
+                for pods, status in zip(left, statuses, strict=True):
+                    if status.is_success:
+                        fitting.update(pod.uid for pod in pods)
+        finally:
+            self.snapshot.revert()
+        return found
+
+    # ---- what the pools have -----------------------------------------------------------------
+
+    def _filters_of(self, pod: PodInfo) -> Profile | None:
+        if not self._filters:
+            return None
+        node = self.observation.facts(pod).place
+        if node and self.drains.pool_of_node(node) is None:
+            return None
+        return self._filters.get(self._profiles.scheduler_of(pod))
+
+    def _take_in(self) -> bool:
+        changed = super()._take_in()
+        if changed:
+            self._sort_nodes()
+        for pool in self._pools:
+            if pool.models.update(pool.members, self._now):
+                self.observation.version += 1
+            pool.room = pool.bound(self.table)
+        bounds = [(group.min_size, group.max_size) for group in self.table.groups.values()]
+        if bounds != self._bounds:
+            self._bounds = bounds
+            self.observation.version += 1
+        return changed
+
+    def _sort_nodes(self) -> None:
+        members: dict[PoolState | None, list[ObservedNode]] = defaultdict(list)
+        for seen in self._nodes:
+            members[self._by_group.get(seen.group or "")].append(seen)
+        for pool in self._pools:
+            pool.set_members(members[pool])
+
+    def _waiting_batches(self) -> list[list[PodInfo]]:
+        """Return the unschedulable pods, with those together that no filter can tell apart."""
+        batches: dict[tuple[PodShape, str], list[PodInfo]] = defaultdict(list)
+        for pod in self._pending.unschedulable(self.observation):
+            batches[pod.info.shape, pod.info.pod.spec.scheduler_name].append(pod.info)
+        return list(batches.values())
+
+    # ---- growing -----------------------------------------------------------------------------
+
+    def _scale(
+        self, templates: Mapping[str, TemplateNode], status: ActuationStatus, now: int, result: LoopResult
+    ) -> None:
+        targets = [pool for pool in self._pools if pool.mode == "Scale"]
+        batches = self._waiting_batches()
+        if self._new_nodes_version != self.observation.version:
+            self._new_nodes_version = self.observation.version
+            self._new_nodes = {group: templates[group] for group in self._by_group} | {
+                pool.name: self._in_best_zone(pool, templates[pool.name], batches) for pool in targets
+            }
+        self._judge_scale_ups([pool for pool in targets if not pool.guard.is_idle], batches, now)
+        super()._scale({**templates, **self._new_nodes}, status, now, result)
+
+    def _in_best_zone(self, pool: PoolState, usual: TemplateNode, batches: Sequence[list[PodInfo]]) -> TemplateNode:
+        """Return the template of a target in a zone that spreading pods wait for, or else in its usual zone.
+
+        A target spreads its machines too, so such a zone is likely to be next.
+        """
+        pool.zone_bound_pods = 0
+        if not batches or len(pool.models.zones) <= 1:
+            return usual
+        group, model = self.table.groups[pool.name], pool.models.by_group[pool.name]
+        models = [pool.models.in_zone(model, zone) for zone in pool.models.zones]
+        templates = [usual, *(self._templates.from_model(self.observation, group, moved) for moved in models)]
+        by_zone = [self.snapshot.check_template((pods[0] for pods in batches), template) for template in templates]
+        best = usual
+        for pods, *statuses in zip(batches, *by_zone, strict=True):
+            fitting = [template for template, status in zip(templates, statuses, strict=True) if status.is_success]
+            if 0 < len(fitting) < len(templates):
+                pool.zone_bound_pods += len(pods)
+                is_spreading = statuses[0].plugin in _SPREADING_PLUGINS
+                if best is usual and is_spreading and needs_of(pods[0]) not in pool.guard.held:
+                    best = fitting[0]
+        return best
+
+    def _judge_scale_ups(self, pools: Sequence[PoolState], batches: Sequence[list[PodInfo]], now: int) -> None:
+        self.snapshot.is_held = None
+        if not pools:
+            return
+        waiting = {needs_of(pods[0]): pods[0].pod for pods in batches}
+        for pool in pools:
+            guard = pool.guard
+            before = (guard.held, guard.on_probation)
+            guard.update(pool.members, self.cluster_state.upcoming(pool.name), waiting, self._why_refused, now)
+            if before != (guard.held, guard.on_probation):
+                self.observation.version += 1
+        guards = {self._new_nodes[pool.name].name: pool.guard for pool in pools if pool.guard.held}
+        known_needs = cache(needs_of)
+
+        def is_held(pod: PodInfo, name: str) -> bool:
+            # A held pod that took an upcoming node would make the pool buy another for the pod that it displaces.
+            template = name.rpartition("-upcoming-")[0]
+            guard = guards.get(name) or guards.get(template)
+            if guard is None or known_needs(pod) not in guard.held:
+                return False
+            return name in guards or not guard.expects_nodes_for(known_needs(pod))
+
+        if guards:
+            self.snapshot.is_held = is_held
+
+    def _why_refused(self, pod: Pod, node: str) -> str:
+        status = self.snapshot.check_emptied(self.observation.interner.info(pod), node)
+        if status.is_success:
+            return ""
+        return f"{status.plugin}: {', '.join(status.reasons)}"
+
+    def _scale_up(
+        self, pods: Sequence[PodInfo], templates: Mapping[str, TemplateNode], now: int, result: LoopResult
+    ) -> ScaleUpStatus:
+        # Without a reserved row, trying a template would cost as much as reading the whole cluster.
+        self.snapshot.reserve(template.name for template in self._new_nodes.values())
+        if all(pool.mode == "Recommend" for pool in self._pools):
+            return self._scale_up_for_all(pods, templates, now, result)
+        status = super()._scale_up(self._one_per_retry(pods), templates, now, result)
+        for group, before, after in status.plan:
+            pool = self._by_group.get(group)
+            if pool is not None and pool.mode == "Scale":
+                pool.guard.ordered(after - before, status.triggered, pool.members)
+        return status
+
+    def _one_per_retry(self, pods: Sequence[PodInfo]) -> Sequence[PodInfo]:
+        """Return the pods, with only one of those for which a stopped pool tries again."""
+        retried: set[Needs] = set().union(*(pool.guard.retried for pool in self._pools))
+        if not retried:
+            return pods
+        samples = {needs: pod for pod in pods if (needs := needs_of(pod)) in retried}
+        return [*samples.values(), *(pod for pod in pods if needs_of(pod) not in retried)]
+
+    def _scale_up_for_all(
+        self, pods: Sequence[PodInfo], templates: Mapping[str, TemplateNode], now: int, result: LoopResult
+    ) -> ScaleUpStatus:
+        """Make at once all scale-ups that a pool which acts would make in several loops."""
+        status, plan = ScaleUpStatus(NOT_NEEDED), list[tuple[str, int, int]]()
+        left = sorted(pods, key=lambda pod: self.observation.facts(pod).number)
+        while left:
+            status = self._orchestrator.scale_up(left, self._cluster_nodes(), templates, len(self._nodes), now, result)
+            if not status.plan:
+                break
+            self._by_group[result.chosen].bound(self.table)
+            helped = {pod.uid for pod in status.triggered}
+            left = [pod for pod in left if pod.uid not in helped]
+            if left and self._take_over(len(plan), status.plan, status.triggered, templates):
+                # Once pods that spread have a node in each zone, more of them fit on the first ones.
+                placed = HintingSimulator().try_schedule(self.snapshot, left)
+                left = [pod for pod in left if pod.uid not in placed]
+            plan += status.plan
+        status.plan = plan
+        return status

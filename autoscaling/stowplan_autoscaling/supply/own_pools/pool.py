@@ -1,0 +1,77 @@
+"""What the engine remembers about one generation of a pool."""
+
+from __future__ import annotations
+
+from collections import Counter
+from collections.abc import Sequence
+from dataclasses import replace
+
+from stowplan_autoscaling.spec.node_pools import Autoscaling
+from stowplan_autoscaling.supply.cluster_autoscaler.node_groups import GroupTable, NodeGroup
+from stowplan_autoscaling.supply.cluster_autoscaler.observation import ObservedNode
+from stowplan_autoscaling.supply.loops.pool_rules import group_options
+from stowplan_autoscaling.supply.pools import Pool
+
+from .groups import PoolGroups
+from .guard import ScaleUpGuard
+from .models import NodeModels
+
+
+class PoolState:
+    """A pool in the engine. Whoever runs the loops sets `may_grow` and `may_shrink`."""
+
+    def __init__(self, pool: Pool) -> None:
+        self.name = pool.name
+        self.groups = PoolGroups(pool)
+        self.mode = self.groups.operation.mode
+        self.models = NodeModels(self.groups)
+        self.guard = ScaleUpGuard()
+        self.may_grow = True
+        self.may_shrink = True
+        self.members: Sequence[ObservedNode] = ()
+        self.room = 0
+        """How many more nodes max and limits allowed when the last loop began, of the type that leaves most."""
+        self.zone_bound_pods = 0
+        """In mode Scale, the Pending pods that would fit on a new node in only some of the pool's zones."""
+        self._registered: Counter[str | None] = Counter()
+        self._used: Counter[str] = Counter()
+
+    def node_groups(self) -> list[NodeGroup]:
+        """Return the groups for the engine, without their bounds."""
+        pool = self.groups.pool
+        return [
+            NodeGroup(
+                id=group,
+                min_size=0,
+                max_size=0,
+                template=self.models.by_group[group].node,
+                template_pods=pool.static_pods,
+                price=purchase.offer.price,
+                options=group_options(pool.spec.autoscaling or Autoscaling()),
+            )
+            for group, purchase in self.groups.purchases.items()
+        ]
+
+    def set_members(self, members: Sequence[ObservedNode]) -> None:
+        """Take in the pool's nodes."""
+        if members != self.members:
+            self.members = members
+            wanted = [seen for seen in members if seen.has_instance]
+            self._registered = Counter(seen.group for seen in wanted)
+            self._used = self.groups.limited_amounts(seen.node for seen in wanted)
+
+    def bound(self, table: GroupTable) -> int:
+        """Give each group all that is left of the pool's min, max and limits, and return the largest room."""
+        size = sum(map(table.target, self.groups.purchases))
+        per_node = {group: self.groups.limited_amounts([model.node]) for group, model in self.models.by_group.items()}
+        used = self._used.copy()
+        for group, amounts in per_node.items():
+            coming = table.target(group) - self._registered[group]
+            used.update({name: coming * amount for name, amount in amounts.items()})
+        rooms = {group: self.groups.room(size, used, amounts) for group, amounts in per_node.items()}
+        spare = max(0, size - self.groups.pool.spec.min) if self.may_shrink else 0
+        for group, room in rooms.items():
+            target = table.target(group)
+            most = target + max(0, room) if self.may_grow else target
+            table.groups[group] = replace(table.groups[group], min_size=max(0, target - spare), max_size=most)
+        return max(rooms.values(), default=0)

@@ -1,0 +1,69 @@
+"""The hourly prices of a pool's nodes, from its spec or else from the built-in rates."""
+
+from __future__ import annotations
+
+from collections.abc import Sequence
+from statistics import median
+
+import msgspec
+
+from stowplan_autoscaling.loading.manifests import Manifest
+from stowplan_autoscaling.loading.pools.instance_types import InstanceTypes
+from stowplan_autoscaling.prices.generic import estimated_price
+from stowplan_autoscaling.supply.own_pools.groups import NodeKind, PoolGroups, kind_of
+from stowplan_autoscaling.supply.pools import ON_DEMAND, SPOT
+from stowplan_operator.resources.node_pool import NodePoolSpec
+from stowplan_scheduler.objects import Node
+
+
+class NodePrices:
+    """The prices of one generation of a pool.
+
+    A spec names no currency. If it has prices, estimates are scaled to them, so that a sum never mixes two currencies.
+    """
+
+    def __init__(self, spec: NodePoolSpec, types: InstanceTypes) -> None:
+        self._types = types
+        self._is_all_spot = spec.capacity_types == (SPOT,)
+        self._known: dict[NodeKind, float] = {}
+        self._stated = [machine for machine in spec.machines if machine.price is not None]
+        self.estimated: set[str] = set()
+        """The instance types for which a price was estimated."""
+
+    @property
+    def is_scaled(self) -> bool:
+        """Return whether estimates follow the spec's prices. Otherwise they are in USD."""
+        return bool(self._stated)
+
+    def total(self, nodes: Sequence[Node], groups: PoolGroups) -> float:
+        """Return the price of the nodes, each by its own type and capacity type."""
+        total = 0.0
+        for node in nodes:
+            kind = kind_of(node)
+            if kind not in self._known:
+                listed = groups.listed_type(node)
+                name = kind.instance_type if listed is None else listed.name
+                self._known[kind] = self.of(name, kind.zone, SPOT if self._is_all_spot else kind.capacity_type, node)
+            total += self._known[kind]
+        return total
+
+    def of(self, name: str, zone: str, capacity_type: str, node: Node | None = None) -> float:
+        """Return the price of an instance type. `node` gives the size of a type that the pool does not list."""
+        types = self._types
+        stated = types.price(name, zone, capacity_type)
+        if stated is not None:
+            return stated
+        self.estimated.add(name)
+        estimate = types.estimate(name, zone, capacity_type, None if node is None else manifest_of(node)) or 0.0
+        if not self._stated or types.price(name, zone, ON_DEMAND) is not None:
+            return estimate
+        ratios = [
+            (machine.price or 0.0) / estimated_price(types.hardware(machine.name), zone) for machine in self._stated
+        ]
+        return estimate * median(ratios)
+
+
+def manifest_of(node: Node) -> Manifest:
+    """Return a node as if it came from a dump."""
+    value = msgspec.to_builtins(node)
+    return Manifest(kind="Node", api_version="v1", namespace="", name=node.key, value=value, place="", dumped=True)

@@ -1,0 +1,87 @@
+"""A pool in mode Recommend is right about mixed nodes, and needs only a name."""
+
+import pytest
+
+from pool_simulation.untidy import MINUTE, TYPE, ZONE, ZONES, UntidyWorld
+from pool_simulation.world import AMOUNTS
+
+SMALL = {"labels": {TYPE: "m5.xlarge"}}
+LARGE = {"labels": {TYPE: "m5.4xlarge"}, "amounts": {"cpu": "16", "memory": "64Gi"}, "used": 16}
+SPOT = {"labels": {TYPE: "m5.xlarge", "eks.amazonaws.com/capacityType": "SPOT"}}
+LISTED = {"name": "m5.xlarge", "capacity": AMOUNTS, "price": "0.192"}
+
+
+def advised(nodes, **spec):
+    world = UntidyWorld(zones=ZONES)
+    world.pool()
+    world.pools["pool"].spec = spec
+    for node in nodes:
+        world.machine(**node)
+    return world
+
+
+def figures_of(world):
+    world.run(MINUTE)
+    assert (world.report().stopped, world.writes) == (None, [])
+    return world.report().figures
+
+
+def test_an_empty_spec_follows_the_nodes_of_its_name():
+    world = advised([])
+    world.workload("web", 2)
+    assert figures_of(world).add == 0
+    assert "no node matches" in world.report().note
+    world.machine(**SMALL)
+    figures = figures_of(world)
+    assert (figures.ready, figures.add, figures.cost) == (1, 2, pytest.approx(0.192, rel=0.02))
+    assert world.report().note == "prices for m5.xlarge are estimates from the built-in rates, in USD"
+
+
+@pytest.mark.parametrize("labels", [{}, {TYPE: "k3s"}])
+def test_nodes_without_a_real_type_are_told_apart_by_size(labels):
+    world = advised([{"labels": labels}, {"labels": labels}, LARGE | {"labels": labels}])
+    world.workload("web", 4, 8)
+    assert figures_of(world).add == 2
+
+
+@pytest.mark.parametrize(
+    ("pods", "nodes"), [({"nodeSelector": {ZONE: "c"}}, 12), ({"spreads": True}, 12), ({"spreads": True, "cpu": 1}, 3)]
+)
+def test_each_zone_gets_the_nodes_that_it_needs(pods, nodes):
+    world = advised([SMALL] * 3, nodeSelector={"karpenter.sh/nodepool": "pool"})
+    world.workload("web", 12, **pods)
+    figures = figures_of(world)
+    assert (figures.pending, figures.add) == (12, nodes)
+
+
+def test_the_zones_share_the_maximum_and_the_event_names_it():
+    world = advised([SMALL] * 3, max=8)
+    for zone in ZONES:
+        world.workload(zone, 3, nodeSelector={ZONE: zone})
+    assert figures_of(world).add == 5
+    assert [event.message for event in world.events] == [
+        "would add 5 nodes for 9 pending pods; its maximum of 8 nodes (spec.max, spec.limits) leaves 4 pending pods"
+    ]
+
+
+@pytest.mark.parametrize("price", [0.192, 30])
+def test_an_unlisted_type_is_not_bought_and_is_priced_in_the_currency_of_the_spec(price):
+    world = advised([LARGE, SMALL], machines=[LISTED | {"price": str(price)}])
+    world.workload("web", 4)
+    figures = figures_of(world)
+    assert (figures.add, figures.savings, figures.cost) == pytest.approx((4, -4 * price, 5 * price))
+
+
+def test_a_spot_node_of_a_managed_group_has_the_spot_price():
+    world = advised([SPOT, SMALL], machines=[LISTED | {"spotPrice": "0.05"}])
+    assert figures_of(world).cost == pytest.approx(0.242)
+
+
+@pytest.mark.parametrize("spec", [{"machines": []}, {"nodeSelector": {"karpenter.sh/nodepool": "pool"}}])
+@pytest.mark.parametrize("mode", ["Scale", "Kwok"])
+def test_what_only_mode_recommend_accepts_starts_no_other_pool(mode, spec):
+    world = UntidyWorld()
+    world.machine(**SMALL)
+    world.pool(mode=mode, min=3, **spec)
+    world.run(MINUTE)
+    assert (world.report().stopped.reason, world.writes) == ("Invalid", [])

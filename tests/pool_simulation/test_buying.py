@@ -1,0 +1,216 @@
+"""A pool that acts buys what helps, and stops buying what does not."""
+
+import os
+from dataclasses import replace
+
+import pytest
+
+from pool_simulation.untidy import GPU, HOUR, MAINTENANCE, MINUTE, ZONE, ZONES, UntidyWorld
+from pool_simulation.world import AMOUNTS, SECOND
+from stowplan_operator.handlers.node_pools.status import pool_status
+from stowplan_operator.handlers.observed import observed
+from stowplan_operator.handlers.transitions import happenings
+
+SSD = {"disk": "ssd"}
+
+
+def scaled(machines, zones=("a",), **node):
+    world = UntidyWorld(zones=zones)
+    world.pool(mode="Scale", disruption={"budgets": [{"nodes": "100%"}]})
+    for _ in range(machines):
+        world.machine(**node)
+    return world
+
+
+def skip(world, seconds):
+    world.now += seconds * SECOND
+    world.run(10 * MINUTE)
+
+
+def stopped(**spec):
+    """Return a pool whose nodes were all labelled by hand, after it has given up on two pods that need the label."""
+    world = scaled(9, labels=SSD)
+    world.pool(**spec)
+    world.workload("db", 2, nodeSelector=SSD)
+    world.run(25 * MINUTE)
+    assert world.scale_ups() == [2, 2, 2]
+    return world
+
+
+@pytest.mark.parametrize(
+    ("odd", "pods", "scale_ups"),
+    [
+        ({"taints": MAINTENANCE}, {}, [2]),
+        ({"labels": SSD}, {"nodeSelector": SSD}, []),
+        ({"amounts": {"cpu": "16"}, "used": 16}, {"cpu": 9}, []),
+        ({"amounts": {GPU: "1"}}, {"gpus": 1}, []),
+    ],
+)
+def test_the_first_node_is_not_the_model(odd, pods, scale_ups):
+    world = scaled(1, **odd)
+    world.machine()
+    world.machine()
+    world.workload("web", 2, **pods)
+    world.run(3 * MINUTE)
+    assert world.scale_ups() == scale_ups
+
+
+def test_a_stopped_pool_names_the_pod_and_still_shrinks_and_grows_for_others():
+    world = stopped()
+    trouble = world.report().trouble
+    assert (trouble.reason, len(world.nodes)) == ("UselessScaleUps", 9)
+    assert "shop/db-" in trouble.message
+    assert "NodeAffinity: node(s) didn't match" in trouble.message
+    before, after = (
+        pool_status(observed({}), report, 0) for report in (replace(world.report(), trouble=None), world.report())
+    )
+    assert [(event.type, event.reason) for event in happenings("NodePool", "pool", "", before, after)] == [
+        ("Warning", "UselessScaleUps")
+    ]
+    world.boot = 120
+    world.workload("web", 1)
+    world.workload("next-release-of-db", 1, nodeSelector=SSD)
+    world.run(5 * MINUTE)
+    assert (world.scale_ups()[3:], world.pending()["web"]) == ([1], 0)
+
+
+def test_a_stopped_pool_tries_one_node_every_three_hours_and_so_finds_a_repaired_target():
+    world = stopped()
+    skip(world, 2 * HOUR)
+    assert world.scale_ups()[3:] == []
+    skip(world, HOUR)
+    assert world.scale_ups()[3:] == [1]
+    world.template = {"labels": SSD}
+    skip(world, 3 * HOUR)
+    assert (world.scale_ups()[3:], world.pending(), world.report().trouble) == ([1, 1, 1], {}, None)
+
+
+def test_a_stopped_pool_tries_nothing_beside_a_useless_node_until_its_spec_changes():
+    world = stopped(disruption={"consolidateAfter": "Never"})
+    skip(world, 4 * HOUR)
+    assert len(world.scale_ups()) == 3
+    world.template = {"labels": SSD}
+    world.pool(max=50)
+    world.run(3 * MINUTE)
+    assert (world.pending(), world.report().trouble) == ({}, None)
+
+
+def test_an_empty_pool_remembers_for_three_hours_that_its_target_differs_from_the_spec():
+    world = scaled(0)
+    world.pool(labels=SSD)
+    world.workload("db", 2, nodeSelector=SSD)
+    world.run(HOUR)
+    assert (world.scale_ups(), world.nodes) == ([2], {})
+    assert "the last new nodes would not take pod shop/db-" in world.report().note
+    world.template = {"labels": SSD}
+    skip(world, 3 * HOUR)
+    assert not world.pending()
+
+
+@pytest.mark.parametrize(("machines", "minutes"), [(0, 4), (3, 4), (0, 8), (3, 8)])
+def test_a_gpu_and_a_label_may_appear_minutes_late(machines, minutes):
+    world = scaled(machines, labels=SSD, amounts={GPU: "1"})
+    world.pool(labels=SSD, machines=[{"name": "m", "capacity": AMOUNTS | {GPU: "1"}}])
+    if minutes > 5:
+        world.pool(autoscaling={})
+
+    def start_plugins():
+        for node in world.nodes.values():
+            if world.now == node["born"] + minutes * MINUTE * SECOND:
+                world.touch(node)["metadata"]["labels"] |= SSD
+                node["status"]["allocatable"][GPU] = "1"
+
+    world.workload("train", 0, gpus=1, nodeSelector=SSD)
+    for _ in range(4):
+        world.replicas["train"] += 1
+        world.run(10 * MINUTE, start_plugins)
+        assert (world.pending(), world.report().trouble) == ({}, None)
+    world.run(12 * MINUTE)
+    assert len(world.nodes) == machines + 4
+
+
+def test_a_pod_that_loses_its_node_to_more_important_ones_gets_another():
+    world = scaled(1)
+    world.workload("web", 1)
+    world.workload("urgent", 0, priority=100)
+    register = world._register
+
+    def register_and_take(name):
+        register(name)
+        world.replicas["urgent"] = min(4, world.replicas["urgent"] + 1)
+
+    world._register = register_and_take
+    world.run(8 * MINUTE)
+    assert (world.scale_ups(), world.pending()) == ([1] * 5, {})
+
+
+def test_stock_outs_are_not_useless_scale_ups():
+    world = scaled(1)
+    world.pool(autoscaling={"maxNodeProvisionTime": "1m"})
+    world.boot = 10**6
+    world.workload("web", 1)
+    assert world.run(HOUR, lambda: len(world.scale_ups()) == 4)
+    world.boot = 20
+    assert world.run(2 * MINUTE, lambda: not world.pending())
+
+
+@pytest.mark.parametrize("machines", [3, 4, 5])
+def test_a_target_over_three_zones_grows_until_spreading_pods_run(machines):
+    world = scaled(machines, ZONES)
+    world.workload("web", 6, spreads=True)
+    world.run(15 * MINUTE)
+    assert (world.pending(), sum(world.scale_ups())) == ({}, 6)
+
+
+@pytest.mark.parametrize(("selector", "is_advised"), [({ZONE: "b"}, True), ({ZONE: "f"}, False), ({}, False)])
+def test_pods_that_wait_for_one_zone_of_a_target_get_advice(selector, is_advised):
+    world = scaled(3, ZONES)
+    world.workload("web", 2, nodeSelector=selector)
+    assert world.run(MINUTE, lambda: "use a pool for each zone" in world.report().note) == is_advised
+
+
+def test_a_larger_node_counts_fully_against_the_limits():
+    world = scaled(2)
+    world.machine(amounts={"cpu": "16"}, used=16)
+    world.pool(limits={"cpu": "32"})
+    world.workload("web", 5)
+    world.run(3 * MINUTE)
+    assert world.scale_ups() == [2]
+
+
+@pytest.mark.parametrize(
+    ("spec", "pods", "zones"),
+    [({}, {"nodeSelector": {ZONE: "b"}}, "bbbb"), ({}, {}, "aabc"), ({"max": 2}, {}, "ab"), ({"min": 6}, {}, "aabbcc")],
+)
+def test_fake_nodes_go_to_the_zones_that_help_within_the_bounds_of_the_pool(spec, pods, zones):
+    world = UntidyWorld()
+    world.pool(mode="Kwok", zones=ZONES, **spec)
+    world.workload("web", 4, **pods)
+    world.run(5 * MINUTE)
+    assert "".join(sorted(node["metadata"]["labels"][ZONE] for node in world.nodes.values())) == zones
+    assert len(world.launched) == len(zones)
+
+
+@pytest.mark.parametrize("seed", range(int(os.environ.get("STOWPLAN_POOL_SEEDS", "5"))))
+def test_a_drawn_pool_neither_runs_away_nor_strands_a_pod(seed):
+    world = UntidyWorld(seed, ZONES[: 1 + seed % 3])
+    draw = world.rng
+    world.pool(mode="Scale", labels=SSD, machines=[{"name": "m", "capacity": AMOUNTS | {"cpu": draw.choice("48")}}])
+    world.profile("ssd", requires=SSD)
+    world.profile("spread", spreads=True)
+    world.profile("plain")
+    world.pause("paused")
+    for number in range(draw.randint(3, 9)):
+        odd = draw.choice([{"taints": MAINTENANCE}, {"amounts": {"cpu": "6"}}]) if number == 0 else {}
+        has_label = draw.random() < 0.8
+        name = world.machine(used=0, labels=SSD if has_label else {}, **odd)
+        scheduler = draw.choice(["ssd" if has_label else "plain", "spread", "plain", "paused"])
+        world.workload(scheduler, world.replicas.get(scheduler, 0) + 1, 1, schedulerName=scheduler)
+        world.place(scheduler, name)
+    hopeless = draw.choice([{"nodeSelector": SSD}, {"schedulerName": "ssd"}, {"cpu": 7}])
+    world.workload("hopeless", draw.randint(2, 3), **{"cpu": 4, **hopeless})
+    world.run(2 * HOUR)
+    assert len(world.scale_ups()) <= 3
+    world.workload("web", 12)
+    world.run(10 * MINUTE)
+    assert world.pending().keys() <= {"hopeless"}
