@@ -135,6 +135,10 @@ class LoadedSimulation:
     """Whether the snapshot shows the admission policy that reads that label."""
     knows_scheduler: bool = False
     """Whether the snapshot says how default-scheduler is configured."""
+    paused_schedulers: tuple[str, ...] = ()
+    """The scheduler names of the snapshot's SchedulerProfiles that bind no pods."""
+    kube_scheduler_names: frozenset[str] = frozenset()
+    """The scheduler names that kube-scheduler serves, and no SchedulerProfile."""
     webhooks: tuple[Webhook, ...] = ()
     """The admission webhooks that refuse new pods when they cannot be called."""
     file_digests: tuple[str, ...] = ()
@@ -466,6 +470,10 @@ def _loaded(
         unscheduled=ready.unscheduled,
         routes=routes,
         has_routing_policy=routing.has_policy,
+        paused_schedulers=tuple(running.paused),
+        kube_scheduler_names=frozenset({DEFAULT_SCHEDULER_NAME, *running.kube_profiles}).difference(
+            running.worker_profiles, spec.scheduler_profiles.kubernetes_versions
+        ),
         knows_scheduler=DEFAULT_SCHEDULER_NAME in running.profiles,
         recording=recording,
         timeline=timeline,

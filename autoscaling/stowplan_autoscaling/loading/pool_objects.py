@@ -132,8 +132,10 @@ class PoolObjects:
 
 def _key(manifest: Manifest) -> str:
     """A pool that the operator runs or advises on may have the name of Karpenter's, and does not replace it."""
-    spec = manifest.value.get("spec")
-    is_operated = group_of(manifest) == STOWPLAN and isinstance(spec, dict) and "mode" in spec
+    spec = manifest.value.get("spec") or {}
+    is_operated = (
+        group_of(manifest) == STOWPLAN and isinstance(spec, dict) and ("mode" in spec or "machines" not in spec)
+    )
     return f"{STOWPLAN} {manifest.described}" if is_operated else manifest.described
 
 

@@ -17,6 +17,7 @@ from stowplan_autoscaling.inputs.config_maps import (
     AUTOSCALER_PRIORITIES,
     CILIUM,
     KUBE_SCHEDULER,
+    PAUSED_SCHEDULERS,
     PROFILE_NAMES,
     SCHEDULER_CONFIGURATION,
     UNLISTED,
@@ -158,6 +159,8 @@ class Anonymizer:
         for key in data.keys() & {WORKER_GROUPS, PROFILE_NAMES}:
             pairs = json.loads(data[key]).items()
             result[key] = json.dumps({self.name(name): self.name(other) for name, other in pairs})
+        if PAUSED_SCHEDULERS in data:
+            result[PAUSED_SCHEDULERS] = json.dumps([self.name(name) for name in json.loads(data[PAUSED_SCHEDULERS])])
         if WORKER_VERSIONS in data:
             versions = json.loads(data[WORKER_VERSIONS]).items()
             result[WORKER_VERSIONS] = json.dumps({self.name(name): version for name, version in versions})

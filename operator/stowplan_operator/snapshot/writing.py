@@ -159,11 +159,12 @@ def _is_old_revision(value: Object) -> bool:
 
 
 def _active(profiles: list[Object], result: SnapshotResult) -> dict[str, str]:
-    """Return the snapshot's data about the Active profiles: their scheduler configuration and worker groups."""
+    """Return the snapshot's data about the profiles: how the Active ones run, and which bind no pods."""
     groups: dict[str, str] = {}
     names: dict[str, str] = {}
     versions: dict[str, str] = {}
     found: dict[str, dict[str, Any]] = {}
+    paused: set[str] = set()
     # Of two profiles with one schedulerName, the older runs.
     for value in sorted(profiles, key=lambda each: each["metadata"].get("creationTimestamp", "")):
         if lacks_scheduler(value):
@@ -179,12 +180,15 @@ def _active(profiles: list[Object], result: SnapshotResult) -> dict[str, str]:
                 gate = value.get("status", {}).get("gate")
                 if gate and gate.get("verdict") != "Passed":
                     result.notes.append(_NOT_PASSED.format(profile.name))
+            elif profile.spec.rollout.mode == "Paused" or profile.spec.rollout.shadow_of != profile.spec.scheduler_name:
+                paused.add(profile.spec.scheduler_name)
         except ProfileError as error:
             result.notes.append(f"SchedulerProfile {value['metadata']['name']} is left out: {error}")
+    data = {config_maps.PAUSED_SCHEDULERS: json.dumps(sorted(paused))} if paused else {}
     if not found:
-        return {}
+        return data
     documents = list({"default-scheduler": {"schedulerName": "default-scheduler"}, **found}.values())
-    return {
+    return data | {
         config_maps.SCHEDULER_CONFIGURATION: json.dumps(configuration_of(documents)),
         config_maps.WORKER_GROUPS: json.dumps(groups),
         config_maps.WORKER_VERSIONS: json.dumps(versions),

@@ -93,3 +93,10 @@ def test_fake_nodes_are_tainted_unless_the_operator_s_flag_says_otherwise(tmp_pa
 def test_what_the_operator_would_refuse_is_an_error(tmp_path):
     with pytest.raises(InputError, match=r"NodePool own: spec\.target: is required in mode Scale"):
         load(tmp_path, change=[own(target=None)])
+
+
+@pytest.mark.parametrize("spec", [{}, None, {"max": 9}])
+def test_a_pool_that_is_only_a_name_changes_no_node(tmp_path, spec):
+    loaded = load(tmp_path, dumped(node_pool()), change=[own(name="apps") | {"spec": spec}])
+    assert [pool.operation for pool in loaded.pools] == [None]
+    assert any("is in mode Recommend" in warning for warning in loaded.warnings)

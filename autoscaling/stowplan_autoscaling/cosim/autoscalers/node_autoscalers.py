@@ -6,9 +6,14 @@ from collections.abc import Callable
 from typing import TYPE_CHECKING
 
 from stowplan_autoscaling.cosim.autoscalers.node_autoscaler_settings import autoscaling_options
+from stowplan_autoscaling.loading.owners import template_of
 from stowplan_autoscaling.loading.pools.failing_pools import is_autoscaler_stopped
+from stowplan_autoscaling.loading.schedulers.assigning import profile_names, scheduler_name
 from stowplan_autoscaling.results import SupplyRecord
+from stowplan_autoscaling.supply.own_pools.profiles import NOT_BINDING, ProfileRules, Profiles
 from stowplan_autoscaling.supply.refusals import Refusal
+from stowplan_scheduler.config import effective_profiles
+from stowplan_scheduler.profiles import plugin_traits
 
 if TYPE_CHECKING:
     from stowplan_autoscaling.cluster.informers import Informers
@@ -16,6 +21,7 @@ if TYPE_CHECKING:
     from stowplan_autoscaling.cosim.observers.node_pools import NodePools
     from stowplan_autoscaling.cosim.storage import StorageSystem
     from stowplan_autoscaling.cosim.world import World
+    from stowplan_autoscaling.loading.load import LoadedSimulation
     from stowplan_autoscaling.supply.loops.base import SupplyLoop
     from stowplan_autoscaling.supply.machines import Machine
     from stowplan_autoscaling.supply.provider import Provider
@@ -86,6 +92,17 @@ def _pause_later(world: World, pause: Callable[[int], None]) -> None:
         world.kernel.later(world.start + drill.scale_down_for, lambda: pause(nodes_kept_until(world)))
 
 
+def _profiles_of(simulation: LoadedSimulation) -> Profiles:
+    """Return the profiles that the operator would know. It cannot read the configuration of kube-scheduler."""
+    paused = [name for name in simulation.paused_schedulers if name not in profile_names(simulation.scheduler)]
+    rules = dict.fromkeys([*paused, *simulation.unscheduled.values()], NOT_BINDING)
+    written = {(found.kind, found.key): scheduler_name(template_of(found)) for found in simulation.written}
+    for profile in effective_profiles(simulation.scheduler, plugin_traits(simulation.third_party)):
+        if profile.scheduler_name not in simulation.kube_scheduler_names:
+            rules[profile.scheduler_name] = ProfileRules.of(profile)
+    return Profiles(rules, simulation.routes, {owner: name for owner, name in written.items() if name in paused})
+
+
 def make_loop(
     world: World,
     informers: Informers,
@@ -99,8 +116,10 @@ def make_loop(
     spec, journal = world.spec.supply, SupplyJournal(world, pools)
     if spec.cluster_autoscaler is not None:
         from stowplan_autoscaling.supply.loops.autoscaler_loop import AutoscalerLoop
+        from stowplan_autoscaling.supply.own_pools.loop import OwnPoolLoop
 
-        autoscaler = AutoscalerLoop(
+        has_own_pools = any(pool.operation is not None for pool in world.simulation.pools)
+        autoscaler = (OwnPoolLoop if has_own_pools else AutoscalerLoop)(
             world.kernel,
             world.server,
             informers,
@@ -117,6 +136,8 @@ def make_loop(
             # coming up must not be avoided.
             soft_taints_from=0 if storage is None else world.start,
         )
+        if isinstance(autoscaler, OwnPoolLoop):
+            autoscaler.autoscaler.set_profiles(_profiles_of(world.simulation))
         _pause_later(world, autoscaler.keep_nodes_until)
         return autoscaler
     if spec.karpenter is not None:

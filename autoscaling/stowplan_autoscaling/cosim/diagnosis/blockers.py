@@ -15,7 +15,7 @@ from stowplan_autoscaling.results.survey import NodeBlocker
 from stowplan_autoscaling.spec.errors import some_of
 from stowplan_autoscaling.spec.values import format_duration
 from stowplan_autoscaling.supply.cluster_autoscaler.decisions import DOWN_IN_COOLDOWN
-from stowplan_autoscaling.supply.cluster_autoscaler.node_groups import GroupConfig
+from stowplan_autoscaling.supply.cluster_autoscaler.node_groups import GroupConfig, NodeGroup
 from stowplan_autoscaling.supply.cluster_autoscaler.pods import gpu_resource
 from stowplan_autoscaling.supply.cluster_autoscaler.scale_down import RemainingBudgets, drain_rules
 from stowplan_autoscaling.supply.cluster_autoscaler.scale_down.eligibility import is_disabled
@@ -32,6 +32,7 @@ from stowplan_autoscaling.supply.karpenter.requirement import one_of
 from stowplan_autoscaling.supply.loops.autoscaler_loop import AutoscalerLoop
 from stowplan_autoscaling.supply.loops.hindrances import LASTING
 from stowplan_autoscaling.supply.loops.karpenter_loop import KarpenterLoop
+from stowplan_autoscaling.supply.own_pools.drains import KEPT_BY_PROFILE, PROTECTED
 from stowplan_autoscaling.supply.pools import SPOT
 from stowplan_scheduler.objects import key_of
 from stowplan_scheduler.selectors import LabelQuery
@@ -60,6 +61,8 @@ _BY_DRAIN_RULE: Final = {
     drain_rules.NOT_REPLICATED: "no-controller",
     drain_rules.CONTROLLER_NOT_FOUND: "no-controller",
     drain_rules.MIN_REPLICAS_REACHED: "min-replica-count",
+    KEPT_BY_PROFILE: "scheduler-profile",
+    PROTECTED: "do-not-disrupt",
 }
 
 
@@ -298,6 +301,7 @@ class AutoscalerRules:
     def __init__(self, world: World, what_if: WhatIf, loop: AutoscalerLoop) -> None:
         self._now = world.kernel.now
         self._what_if = what_if
+        self._loop = loop
         self._result = loop.result
         self._autoscaler = autoscaler = loop.autoscaler
         self._config = GroupConfig(autoscaler.options)
@@ -316,7 +320,7 @@ class AutoscalerRules:
             yield Blocker("scale-down-disabled", _annotated(machine))
         for pod in what_if.movable[name]:
             yield from self._of_pod(pod)
-        group = self._autoscaler.table.groups[machine.pool.name]
+        group = self._group(machine)
         used = self._utilization.of(
             what_if.info(name), self._now, ignore_daemons=self._config.ignores_daemon_sets(group)
         )
@@ -334,6 +338,9 @@ class AutoscalerRules:
         elif moves.reason:
             yield Blocker(_BY_DRAIN_RULE[moves.reason], self._what_if.owner(pod))
 
+    def _group(self, machine: Machine) -> NodeGroup:
+        return self._autoscaler.table.groups[self._loop.group_of(machine.pool.name, machine.offer.zone)]
+
     def _timer(self, name: str, pool: str) -> Iterator[Blocker]:
         unneeded = self._autoscaler.scale_down.planner.unneeded.by_name.get(name)
         if unneeded is None:
@@ -348,11 +355,11 @@ class AutoscalerRules:
 
     def minimum(self, machine: Machine) -> int:
         """See Rules."""
-        return self._autoscaler.table.groups[machine.pool.name].min_size
+        return machine.pool.spec.min
 
     def longest_wait(self, machine: Machine) -> int:
         """See Rules."""
-        unneeded = self._config.removal_time(self._autoscaler.table.groups[machine.pool.name], ready=True)
+        unneeded = self._config.removal_time(self._group(machine), ready=True)
         return max(unneeded, self._autoscaler.options.scale_down_delay_after_add)
 
     def may_replace(self, machine: Machine) -> bool:

@@ -18,11 +18,8 @@ from stowplan_autoscaling.spec.gaps import new_gap
 from stowplan_autoscaling.spec.node_pools import NEVER, Autoscaling, InstanceType, NodePool, ProviderSpec
 from stowplan_autoscaling.spec.recording import Gap
 from stowplan_autoscaling.spec.supply import SupplySpec
-from stowplan_autoscaling.supply.pools import POOL_LABEL
+from stowplan_autoscaling.supply.pools import KWOK_KEY, POOL_LABEL, Operation
 from stowplan_scheduler.quantity import parse_quantity
-
-KWOK_KEY: Final = "kwok.x-k8s.io/node"
-"""With the value "fake", this is the annotation by which kwok finds its nodes, and their taint."""
 
 NO_KWOK_TAINT: Final = "--no-kwok-taint"
 
@@ -40,11 +37,12 @@ _CLUSTER_API: Final = "cluster.x-k8s.io"
 class OwnPool(NodePool):
     """An own pool is the spec of a stowplan.io NodePool, with the object's name.
 
-    An API server always sets `mode`. Without it, the object is an ordinary pool of whichever node autoscaler runs.
+    An API server always sets `mode`. Without it, the object is an ordinary pool of whichever node autoscaler runs,
+    if it lists machines.
     """
 
     instance_types: tuple[str, ...] = ()
-    machines: Annotated[tuple[InstanceType, ...], FromList] = Field(min_length=1, max_length=256)
+    machines: Annotated[tuple[InstanceType, ...], FromList] = Field(default=(), max_length=256)
     provider: ProviderSpec = Field(default_factory=ProviderSpec)
     mode: Literal["Recommend", "Scale", "Kwok"] | None = None
     target: dict[str, str] = {}
@@ -70,6 +68,8 @@ def check_running(manifest: Manifest) -> None:
 
 def as_operated(own: OwnPool, objects: Sequence[Manifest], warnings: list[str]) -> OwnPool:
     """Returns a pool in mode Scale or Kwok as a simulated pool with the operator's rules. Raises FieldError."""
+    if not own.machines:
+        raise FieldError("spec.machines", f"is required in mode {own.mode}")
     for field, values in (("machines", own.machines), ("capacityTypes", own.capacity_types)):
         if len(values) > 1:
             raise FieldError(f"spec.{field}", f"mode {own.mode} takes exactly one: use one pool for each")
@@ -97,6 +97,19 @@ def as_operated(own: OwnPool, objects: Sequence[Manifest], warnings: list[str]) 
             # The operator cannot tell such a target which node to remove.
             update["disruption"] = own.disruption.model_copy(update={"consolidate_after": NEVER})
     return own.model_copy(update=update)
+
+
+def operation_of(own: OwnPool, live: OwnPool | None, *, has_nodes: bool) -> Operation:
+    """Return how the operator runs a pool in mode Scale or Kwok. `live` is the pool before a change."""
+    assert own.mode is not None
+    # Whoever describes other nodes is taken to change the target as well.
+    describes_others = live is not None and bool(live.machines) and _new_node(live) != _new_node(own)
+    launches_peers = own.mode == "Scale" and has_nodes and not describes_others
+    return Operation(mode=own.mode, limits=own.limits, launches_peers=launches_peers)
+
+
+def _new_node(own: OwnPool) -> object:
+    return own.machines, own.capacity_types, own.labels, own.taints
 
 
 def with_members(own: OwnPool, objects: Sequence[Manifest]) -> list[Manifest]:

@@ -28,7 +28,7 @@ from stowplan_autoscaling.spec.node_pools import InstanceType, ProviderSpec
 from stowplan_autoscaling.spec.recording import Gap
 from stowplan_autoscaling.spec.simulation import SimulationSpec
 from stowplan_autoscaling.spec.supply import SupplySpec
-from stowplan_autoscaling.supply.pools import KARPENTER_POOL_LABEL, ON_DEMAND, Offer, Pool
+from stowplan_autoscaling.supply.pools import KARPENTER_POOL_LABEL, ON_DEMAND, Offer, Operation, Pool
 from stowplan_autoscaling.text.terms import Term
 
 from .catalogs import catalog_of
@@ -39,7 +39,7 @@ from .instance_types import Estimate, InstanceTypes
 from .karpenter_flags import KarpenterFlags
 from .members import members_of, offering_of, strangers
 from .new_nodes import address_gaps, with_cilium_taint, with_static_pods
-from .own import OPERATOR, OwnPool, as_operated, beside_karpenter, check_running, with_members
+from .own import OPERATOR, OwnPool, as_operated, beside_karpenter, check_running, operation_of, with_members
 from .price_use import doubtful_prices, unused_prices
 from .reservations import with_commitments
 
@@ -154,6 +154,7 @@ class _ObjectPools:
         self._warnings = warnings = notices.warnings
         self._waiting: list[Manifest] = []
         self._own: list[tuple[Manifest, OwnPool]] = []
+        self._operations: dict[str, Operation] = {}
         self._priced: list[InstanceType] = []
         """The instance types of the cluster's own pools price their nodes, even if the pools do not scale."""
         self._karpenters = self._not_in_spec(KARPENTER)
@@ -198,7 +199,7 @@ class _ObjectPools:
                     if types.own(machine.name) != machine:
                         types.add(machine, f"spec.machines[{index}]")
                 pool = pool_of(own.pool(), self.spec, types, self.objects, "spec")
-                found.append(replace(pool, origin=manifest.described))
+                found.append(replace(pool, origin=manifest.described, operation=self._operations.get(own.name)))
         deleted = [pool for pool in self._pool_objects.deleted_pools if self._nodes_of(pool)]
         if not self._karpenters and not self._waiting and not deleted:
             return found
@@ -299,21 +300,28 @@ class _ObjectPools:
         """Add a stowplan.io NodePool, unless it changes no node. Raises FieldError."""
         objects, own = self._pool_objects, self._own_pool(manifest, self._warnings)
         live = objects.before(manifest)
-        if live.dumped and own.mode and not (objects.has_karpenter or self.spec.node_pools):
-            with suppress(FieldError):
-                self._priced += self._own_pool(live, []).machines
-        if own.mode == "Recommend":
+        before = None
+        with suppress(FieldError):
+            before = self._own_pool(live, [])
+        if before is not None and live.dumped and own.mode and not (objects.has_karpenter or self.spec.node_pools):
+            self._priced += before.machines
+        if own.mode == "Recommend" or (own.mode is None and not own.machines):
             if not objects.is_from_cluster(manifest):
                 self._warnings.append(f"{manifest.described} is in mode Recommend: it adds and removes no nodes")
             return
         if own.mode is not None:
             if objects.is_from_cluster(manifest):
                 check_running(manifest)
-            own = as_operated(own, self.objects, self._warnings)
+            written, own = own, as_operated(own, self.objects, self._warnings)
             if objects.has_karpenter or self.spec.supply.karpenter is not None:
                 self._notices.gap(beside_karpenter(manifest))
                 return
             self.objects = with_members(own, self.objects)
+            operation = operation_of(written, before, has_nodes=bool(members_of(own.name, self.objects)))
+            self._operations[own.name] = operation
+            if operation.launches_peers:
+                # A label of the spec that the real nodes lack must not appear on them.
+                own = own.model_copy(update={"labels": {}})
         if own.timing not in (ProviderSpec(), self.spec.provider):
             if self.spec.provider == ProviderSpec():
                 self.spec = self.spec.model_copy(update={"provider": own.timing})
@@ -322,7 +330,7 @@ class _ObjectPools:
         self._own.append((manifest, own))
 
     def _own_pool(self, manifest: Manifest, warnings: list[str]) -> OwnPool:
-        value: Any = without_nulls(manifest.value).get("spec")
+        value: Any = without_nulls(manifest.value).get("spec", {})
         if not isinstance(value, dict):
             raise FieldError("spec", f"must be a mapping, got {shown(value)}")
         return self._pool_objects.spec_of(manifest, OwnPool, warnings, {**value, "name": manifest.name})

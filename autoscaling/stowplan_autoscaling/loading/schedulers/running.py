@@ -37,6 +37,8 @@ class RunningSchedulers:
     """The schedulerName of each of those profiles, by the name of its SchedulerProfile."""
     worker_versions: dict[str, str] = field(default_factory=dict)
     """The release by which the workers of each decide, by schedulerName. Older snapshots lack it."""
+    paused: list[str] = field(default_factory=list)
+    """The scheduler names of the SchedulerProfiles that bind no pods."""
     has_routing_policy: bool = False
     """Whether the snapshot lists the admission policy that routes pods by their namespace's label."""
     warnings: list[str] = field(default_factory=list)
@@ -64,6 +66,7 @@ def running_schedulers(objects: Sequence[Document], third_party: Mapping[str, Pl
         profiles = msgspec.json.decode(data.get(config_maps.SCHEDULER_CONFIGURATION) or "{}", type=_Workers).profiles
         routes = msgspec.json.decode(data.get(config_maps.PROFILE_NAMES) or "{}", type=dict[str, str])
         versions = msgspec.json.decode(data.get(config_maps.WORKER_VERSIONS) or "{}", type=dict[str, _Version])
+        running.paused = msgspec.json.decode(data.get(config_maps.PAUSED_SCHEDULERS) or "[]", type=list[str])
         for profile in profiles:
             _checked(with_default_profile(profile), third_party)
     except (ConfigurationError, msgspec.DecodeError) as error:

@@ -35,6 +35,7 @@ from stowplan_autoscaling.supply.cluster_autoscaler.node_groups import (
     GroupState,
     Instance,
     InstanceError,
+    NodeGroup,
 )
 from stowplan_autoscaling.supply.cluster_autoscaler.observation import Observation, ObservedNode
 from stowplan_autoscaling.supply.cluster_autoscaler.options import AutoscalingOptions
@@ -44,6 +45,7 @@ from stowplan_autoscaling.supply.cluster_autoscaler.taints import DELETION_CANDI
 from stowplan_autoscaling.supply.machines import FAILED, INTERRUPTED, LOST, SCALE_UP, Machine
 from stowplan_autoscaling.supply.pools import POOL_LABEL, Offer, Pool, provider_id
 from stowplan_autoscaling.supply.refusals import Refusal, Stop
+from stowplan_scheduler.names import ZONE_LABEL
 
 from .autoscaler_setup import node_group_of, pod_prices_of, priorities_of
 from .base import INTERRUPTION, Launch, SupplyLog
@@ -110,6 +112,8 @@ class AutoscalerLoop:
         self._informers = informers
         self._provider = provider
         self._pools = {pool.name: pool for pool in pools}
+        self._pool_of = dict(self._pools)
+        """The pools by the ids of their groups."""
         self._has_handler = has_handler
         self._log = log
         self._local_volumes = local_volumes
@@ -122,7 +126,7 @@ class AutoscalerLoop:
         own = {pool.name: pool.spec.autoscaling for pool in pools if pool.spec.autoscaling is not None}
         groups = [replace(each, options=group_options(own[each.id])) if each.id in own else each for each in groups]
         context = ExpanderContext(pod_prices=pod_prices_of(pools), priorities=priorities_of(pools), rng=rng)
-        self.autoscaler = StaticAutoscaler(options, groups, self._observation, now=kernel.now, expander_context=context)
+        self.autoscaler = self._new_autoscaler(groups, context)
         self._grew_at: dict[str, int] = {}
         self._is_holding = False
         """Whether a pool's budget or delay kept a node in the last loop: the engine does not know when that ends."""
@@ -154,6 +158,15 @@ class AutoscalerLoop:
         for kind in _OWNERS:
             informers.handle(kind, lambda old, new, kind=kind: self._owner_changed(kind, old, new))  # type: ignore[misc]
 
+    def _new_autoscaler(self, groups: Sequence[NodeGroup], context: ExpanderContext) -> StaticAutoscaler:
+        return StaticAutoscaler(
+            self._options, groups, self._observation, now=self._kernel.now, expander_context=context
+        )
+
+    def group_of(self, pool: str, zone: str) -> str:
+        """Return the id of the group that has a pool's nodes in a zone."""
+        return pool
+
     def keep_nodes_until(self, time: int) -> None:
         """Begin no scale-down before this time."""
         self.autoscaler.scales_down_from = time
@@ -178,11 +191,14 @@ class AutoscalerLoop:
             return
         if old is not None and is_same_node(old, new):
             return
-        pool = new.metadata.labels.get(POOL_LABEL)
-        group = pool if pool in self._pools else None
+        pool = new.metadata.labels.get(POOL_LABEL, "")
+        group = self.group_of(pool, new.metadata.labels.get(ZONE_LABEL, "")) if pool in self._pools else None
         gone = group is not None and new.metadata.name not in self._provider.machines
-        created = 0 if new.created <= self._began else new.created
+        created = self._created_before_the_run(new.metadata.name) if new.created <= self._began else new.created
         self._observation.set_node(new, group=group, created=created, has_instance=not gone)
+
+    def _created_before_the_run(self, name: str) -> int:
+        return 0
 
     def _pod_changed(self, old: ClusterPod | None, new: ClusterPod | None) -> None:
         pod = new or old
@@ -262,7 +278,7 @@ class AutoscalerLoop:
         Only who gives a machine back by name, as the autoscaler does, makes the group smaller by that.
         """
         self._log.decided(INTERRUPTION, machine.pool.name, 1, 0, "Replaced", machine.node)
-        self._grow(machine.pool, 1)
+        self._grow(self._pools[machine.pool.name], 1)
 
     def noticed(self, machine: Machine) -> None:
         """The provider will take it back. The autoscaler itself does nothing about it."""
@@ -307,8 +323,9 @@ class AutoscalerLoop:
         self._kernel.at(now + LOOP_TIME, lambda: self._sleep(now), periodic=True)
 
     def _decide(self, now: int) -> None:
-        for name in self._changed:
-            self._observation.set_group(name, self._group_state(name))
+        for group, pool in self._pool_of.items():
+            if pool.name in self._changed:
+                self._observation.set_group(group, self._group_state(group))
         self._changed.clear()
         if self._is_holding:
             self._observation.version += 1
@@ -325,12 +342,14 @@ class AutoscalerLoop:
     def _admit(self, empty: Nodes, drain: Nodes) -> tuple[Nodes, Nodes]:
         """Returns the nodes that the policies, budgets and delays of their pools let go now."""
         now, machines = self._kernel.now, self._provider.machines.values()
-        leaving = Counter(self.autoscaler.scale_down.actuator.status().per_group)
+        leaving: Counter[str] = Counter()
+        for group, count in self.autoscaler.scale_down.actuator.status().per_group.items():
+            leaving[self._pool_of[group].name] += count
         sizes = Counter(each.pool.name for each in machines if each.registered is not None)
         admitted: dict[str, list[ObservedNode]] = {EMPTY: [], UNDERUTILIZED: []}
         for reason, nodes in ((EMPTY, empty), (UNDERUTILIZED, drain)):
             for seen in nodes:
-                spec = self._pools[seen.group or ""].spec
+                spec = self._pool_of[seen.group or ""].spec
                 if spec.autoscaling is not None:
                     grew = self._grew_at.get(spec.name)
                     is_early = grew is not None and now < grew + spec.autoscaling.scale_down_delay_after_add
@@ -353,28 +372,32 @@ class AutoscalerLoop:
         else:
             self._wait(self._options.scan_interval)
 
-    def _group_state(self, name: str) -> GroupState:
+    def _group_state(self, group: str) -> GroupState:
+        name = self._pool_of[group].name
         instances: list[Instance] = []
         size = 0
         for machine in self._provider.machines.values():
-            if machine.pool.name != name:
+            if machine.pool.name != name or self.group_of(name, machine.offer.zone) != group:
                 continue
             leaves = machine.deleting is not None
             size += not leaves
             # Listed from its request on, it would be overdue in the same loop as the request, which then looks met.
             if machine.launched is not None:
                 instances.append(Instance(provider_id(machine.offer, machine.node), DELETING if leaves else RUNNING))
-        for node, offer in self._refused[name].items():
+        refused = {
+            node: offer for node, offer in self._refused[name].items() if self.group_of(name, offer.zone) == group
+        }
+        for node, offer in refused.items():
             error = InstanceError(OUT_OF_RESOURCES, "OutOfStock", "no capacity for this instance type")
             instances.append(Instance(provider_id(offer, node), CREATING, error))
-        return GroupState(size + len(self._refused[name]), tuple(instances))
+        return GroupState(size + len(refused), tuple(instances))
 
     # ---- what it does ------------------------------------------------------------------------
 
     def _carry_out(self, decision: Decision) -> None:
         match decision:
             case IncreaseSize():
-                self._grow(self._pools[decision.group], decision.amount)
+                self._grow(self._pool_of[decision.group], decision.amount)
             case DecreaseTargetSize():
                 coming = [each for each in self._provider.machines.values() if self._is_coming(each, decision.group)]
                 for machine in coming[-decision.amount :]:
@@ -394,22 +417,29 @@ class AutoscalerLoop:
             case DeleteNode():
                 self._delete(decision)
 
-    def _is_coming(self, machine: Machine, pool: str) -> bool:
-        return machine.pool.name == pool and machine.registered is None and machine.deleting is None
+    def _is_coming(self, machine: Machine, group: str) -> bool:
+        is_member = self.group_of(machine.pool.name, machine.offer.zone) == group
+        return is_member and machine.registered is None and machine.deleting is None
 
-    def _grow(self, pool: Pool, amount: int) -> None:
+    def _grow(self, pool: Pool, amount: int, offers: Sequence[Offer] = ()) -> None:
         """Each machine goes to the zone with the fewest, the first of several, as auto scaling groups balance zones."""
         self._grew_at[pool.name] = self._kernel.now
-        kind = pool.types[0]
-        counts = dict.fromkeys(kind.offers, 0)
+        counts = dict.fromkeys(offers or pool.types[0].offers, 0)
+        by_zone = {offer.zone: offer for offer in counts}
         for machine in self._provider.machines.values():
-            if machine.pool.name == pool.name and machine.deleting is None and machine.offer in counts:
-                counts[machine.offer] += 1
+            # The target of a NodePool counts its machines whatever they cost.
+            counted = machine.offer if pool.operation is None else by_zone.get(machine.offer.zone, machine.offer)
+            if machine.pool.name == pool.name and machine.deleting is None and counted in counts:
+                counts[counted] += 1
         for _ in range(amount):
             offer = min(self._in_stock(pool, counts), key=lambda each: counts[each])
             counts[offer] += 1
-            self._provider.request(pool, kind, offer, SCALE_UP)
+            launched, offer = self._as_launched(pool, offer)
+            self._provider.request(launched, launched.types[0], offer, SCALE_UP)
         self._changed[pool.name] = None
+
+    def _as_launched(self, pool: Pool, offer: Offer) -> tuple[Pool, Offer]:
+        return pool, offer
 
     def _in_stock(self, pool: Pool, offers: Mapping[Offer, int]) -> list[Offer]:
         """Where there are machines; anywhere if there are none."""
@@ -418,17 +448,19 @@ class AutoscalerLoop:
         return found or list(offers)
 
     def _delete_instances(self, decision: DeleteInstances) -> None:
+        pool = self._pool_of[decision.group]
         for instance in decision.instances:
             node = instance.rpartition("/")[2]
-            if self._refused[decision.group].pop(node, None) is None:
-                self._log.stopped(UP, decision.group, 0, "NeverRegistered", node)
+            if self._refused[pool.name].pop(node, None) is None:
+                self._log.stopped(UP, pool.name, 0, "NeverRegistered", node)
                 self._provider.terminate(node, FAILED)
-            self._changed[decision.group] = None
-        self._kernel.at(self._kernel.now + RETRY, lambda: self._keep_minimum(self._pools[decision.group]))
+            self._changed[pool.name] = None
+        self._kernel.at(self._kernel.now + RETRY, lambda: self._keep_minimum(pool))
 
     def _keep_minimum(self, pool: Pool) -> None:
         """Nobody can make a group smaller than that: it tries again by itself."""
-        missing = pool.spec.min - self._group_state(pool.name).target_size
+        groups = [group for group, owner in self._pool_of.items() if owner is pool]
+        missing = pool.spec.min - sum(self._group_state(group).target_size for group in groups)
         if missing > 0:
             self._log.decided(UP, pool.name, missing, 0, "BelowMinimum")
             self._grow(pool, missing)
@@ -438,8 +470,8 @@ class AutoscalerLoop:
         if machine is not None:
             machine.disrupted = self._kernel.now
             self._log.disrupted(machine)
-        pods = len(decision.evict)
-        self._log.decided(DOWN, decision.group, -1, pods, "Drained" if decision.drain else "Empty", decision.node)
+        pool, pods = self._pool_of[decision.group].name, len(decision.evict)
+        self._log.decided(DOWN, pool, -1, pods, "Drained" if decision.drain else "Empty", decision.node)
         ScaleDownDrain(
             self._kernel,
             self._server,
@@ -460,7 +492,7 @@ class AutoscalerLoop:
         return ""
 
     def _deleted(self, drain: ScaleDownDrain) -> None:
-        name, group = drain.decision.node, drain.decision.group
+        name, group = drain.decision.node, self._pool_of[drain.decision.group].name
         self.autoscaler.deletion_ended(name, self._kernel.now, deleted=not drain.failure)
         if not drain.failure:
             self._provider.terminate(name, UNNEEDED)
@@ -478,19 +510,23 @@ class AutoscalerLoop:
     def _tell(self, result: LoopResult) -> None:
         """Plans, and what stands in their way: that once, until it is something else."""
         for group, before, after in result.scale_up.plan:
-            self._log.decided(UP, group, after - before, len(result.scale_up.triggered), "PendingPods", result.chosen)
-            kind, pods = self._pools[group].types[0], [pod.key for pod in result.scale_up.triggered]
-            rule = result.chosen_by if group == result.chosen else "balance"
-            others = [option.group for option in result.options if option.group != group]
-            self.on_launch(Launch(group, kind.name, after - before, kind.offers[0].price, pods, rule, others))
+            pool, chosen = self._pool_of[group], self._pool_of.get(result.chosen)
+            kind, pods = pool.types[0], [pod.key for pod in result.scale_up.triggered]
+            self._log.decided(UP, pool.name, after - before, len(pods), "PendingPods", chosen.name if chosen else "")
+            rule = result.chosen_by if pool is chosen else "balance"
+            names = (self._pool_of[option.group].name for option in result.options)
+            others = [name for name in names if name != pool.name]
+            if pool.operation is not None and not others:
+                rule = "only-option"
+            self.on_launch(Launch(pool.name, kind.name, after - before, kind.offers[0].price, pods, rule, others))
         said: dict[tuple[str, str], str] = {}
         for group, reasons in result.scale_up.skipped.items():
-            said[UP, group] = "; ".join(reasons)
+            said[UP, self._pool_of[group].name] = "; ".join(reasons)
         for limit in result.scale_up.limited_by:
             said[UP, f"limit {limit}"] = limit
         reached = [] if result.scale_up.plan else [f"{limit} is reached" for limit in result.scale_up.limited_by]
         for unhelped in result.scale_up.unhelped:
-            key, message = unhelped.pod.pod.key, "; ".join([*_why_unhelped(unhelped), *reached])
+            key, message = unhelped.pod.pod.key, "; ".join([*_why_unhelped(unhelped, self._pool_of), *reached])
             said[UP, f"pod {key}"] = message
             stops = Stop.LIMIT if reached else Stop.OTHER
             for reasons in unhelped.skipped.values():
@@ -518,11 +554,11 @@ class AutoscalerLoop:
             self._log.stopped(loop, about, 0, "NotConsidered", text)
 
 
-def _why_unhelped(unhelped: UnhelpedPod) -> list[str]:
+def _why_unhelped(unhelped: UnhelpedPod, pool_of: Mapping[str, Pool]) -> list[str]:
     """Why the pod fits no pool that may grow, and why the other pools may not."""
     texts = sorted({text for reasons in unhelped.rejected.values() for text in reasons})
     pools: dict[str, list[str]] = {}
-    for pool, reasons in unhelped.skipped.items():
+    for pool, reasons in {pool_of[group].name: reasons for group, reasons in unhelped.skipped.items()}.items():
         pools.setdefault(", ".join(reasons), []).append(pool)
     return [*texts, *(f"{', '.join(names)}: {reason}" for reason, names in pools.items())]
 

@@ -92,6 +92,7 @@ KEPT: Final = {
         "the annotation cluster-autoscaler.kubernetes.io/safe-to-evict forbids evicting {objects}",
         Fix(f"remove the annotation, {_MAY_LOSE_WORK}", on_templates({_SAFE_TO_EVICT: NULL})),
     ),
+    "scheduler-profile": Cause("the NodePool cannot tell that the scheduler profile would place new pods of {objects}"),
     "scale-down-disabled": Cause(
         "the annotation cluster-autoscaler.kubernetes.io/scale-down-disabled is set on {objects}"
     ),

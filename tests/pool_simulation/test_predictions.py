@@ -1,0 +1,96 @@
+"""A simulation of a cluster's dump ends with the nodes that the operator ends with."""
+
+import pytest
+
+from autoscaling.cosim.scenes import play
+from pool_simulation.untidy import MAINTENANCE, MINUTE, TYPE, ZONE, ZONES, UntidyWorld
+from pool_simulation.world import DO_NOT_DISRUPT
+from stowplan_autoscaling.loading.schedulers.running import with_snapshot_data
+
+SSD = {"disk": "ssd"}
+PLAIN = {"labels": {TYPE: "m"}}
+LABELLED = {"labels": {TYPE: "m", **SSD}}
+TAINTED = PLAIN | {"taints": MAINTENANCE}
+LARGE = {"labels": {TYPE: "large"}, "amounts": {"cpu": "16"}, "used": 16}
+KWOK = {"mode": "Kwok", "zones": ZONES}
+TOLERANT = {"tolerations": [{"key": "kwok.x-k8s.io/node", "operator": "Exists"}]}
+
+
+def simulation_of(world):
+    def dumped(version, kind, found):
+        value = {key: found[key] for key in ("metadata", "spec", "status") if key in found}
+        return {"apiVersion": version, "kind": kind, **value}
+
+    for name in world.machines:
+        world.nodes[name]["metadata"]["annotations"] = {"cluster.x-k8s.io/owner-name": "md-x7k2p"}
+    owners = [world.others["ReplicaSet"][name] for name in world.replicas]
+    for owner, replicas in zip(owners, world.replicas.values(), strict=True):
+        owner["spec"]["replicas"] = replicas
+    objects = [
+        *(dumped("v1", "Node", node) for node in world.nodes.values()),
+        *(dumped("apps/v1", "ReplicaSet", owner) for owner in owners),
+        *(dumped("v1", "Pod", pod | {"status": {"phase": "Running"}}) for pod in world.pods.values()),
+        dumped("stowplan.io/v1alpha1", "NodePool", {"metadata": {"name": "pool"}, "spec": world.pools["pool"].spec}),
+    ]
+    objects = with_snapshot_data(objects, {"pausedSchedulers": ["paused"]})
+    profiles = [{"schedulerName": "default-scheduler"}, *world.profile_specs]
+    configuration = {
+        "apiVersion": "kubescheduler.config.k8s.io/v1",
+        "kind": "KubeSchedulerConfiguration",
+        "profiles": profiles,
+    }
+    spec = {"duration": "15m", "cluster": {"objects": objects}, "schedulerProfiles": {"configuration": configuration}}
+    return {"apiVersion": "stowplan.io/v1alpha1", "kind": "Simulation", "metadata": {"name": "dump"}, "spec": spec}
+
+
+def predicted_and_real(tmp_path, world):
+    (pool,) = (pool for pool in play(tmp_path, simulation_of(world)).report.pools if pool.pool == "pool")
+    world.run(6 * MINUTE)
+    return pool.nodes.final, world.report().figures.ready
+
+
+@pytest.mark.parametrize(
+    ("machines", "spec", "pods", "nodes"),
+    [
+        ([TAINTED, PLAIN, PLAIN], {}, {}, 7),
+        ([PLAIN, TAINTED, TAINTED], {}, {}, 3),
+        ([LABELLED, PLAIN, PLAIN], {"labels": SSD}, {"nodeSelector": SSD}, 3),
+        ([PLAIN, LABELLED, LABELLED], {}, {"schedulerName": "ssd"}, 7),
+        ([PLAIN], {}, {"schedulerName": "ssd"}, 1),
+        ([PLAIN, LARGE, LARGE], {}, {"cpu": 8}, 5),
+        ([LARGE, PLAIN, PLAIN], {"limits": {"cpu": "32"}}, {}, 5),
+        ([PLAIN] * 3, {}, {"spreads": True}, 7),
+        ([], KWOK, TOLERANT | {"nodeSelector": {ZONE: "b"}}, 4),
+        ([], KWOK | {"max": 2}, TOLERANT, 2),
+        ([], KWOK | {"min": 5}, TOLERANT | {"nodeSelector": {ZONE: "c"}}, 5),
+    ],
+)
+def test_both_grow_alike(tmp_path, machines, spec, pods, nodes):
+    world = UntidyWorld(zones=ZONES)
+    world.pool(**{"mode": "Scale", **spec})
+    world.profile("ssd", requires=SSD)
+    for machine in machines:
+        world.machine(**machine)
+        world.template = {key: value for key, value in machine.items() if key != "used"}
+    world.workload("web", 4, **pods)
+    assert predicted_and_real(tmp_path, world) == (nodes, nodes)
+
+
+@pytest.mark.parametrize(
+    ("pod", "nodes"),
+    [
+        ({}, 0),
+        ({"schedulerName": "ssd"}, 1),
+        ({"annotations": {DO_NOT_DISRUPT: "true"}}, 1),
+        ({"schedulerName": "paused"}, 1),
+    ],
+)
+def test_both_drain_alike(tmp_path, pod, nodes):
+    world = UntidyWorld()
+    world.pool(mode="Scale")
+    world.profile("ssd", requires=SSD)
+    world.pause("paused")
+    world.workload("web", 1, 1, **pod)
+    world.place("web", world.machine(used=0, **LABELLED))
+    del world.node("outside")["metadata"]["labels"]["karpenter.sh/nodepool"]
+    assert predicted_and_real(tmp_path, world) == (nodes, nodes)
