@@ -98,7 +98,8 @@ def test_the_chart_s_review_waits_for_a_wrong_price_book_to_be_fixed(site):
 def test_it_has_the_advice_and_the_costs_of_the_commands(site):
     last = status_of(site.api, "nightly")["lastResult"]
     tuned = command_with_the_patches_of(site, "nightly", "tune", "--quick", "--lookback=14d")
-    assert tuned["summary"] in last["message"]
+    assert tuned["summary"].removeprefix(tuned["headline"]) in last["message"]
+    assert "Nothing is broken" not in last["message"]
     repairs = [change["subject"] for change in tuned["changes"] if change["isRepair"]]
     assert [repair["object"] for repair in last["advice"]["repairs"]] == repairs != []
     (cluster,) = command(site, "plan", "--no-replay")["candidates"]

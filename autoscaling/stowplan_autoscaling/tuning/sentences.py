@@ -105,6 +105,16 @@ def with_advice(
 ) -> TuningReport:
     """Return the report of some advice with its sentences. Provisional advice has no `cost`."""
     repaired = [subjects[change.subject] for change in report.changes if change.is_repair]
+    report = replace(report, cost_basis=_cost_basis(cost) if cost else "", side_effects=tuple(side_effects))
+    repairs = _repairs(repaired, report) if repaired else ""
+    return with_headline(
+        report, advice_headline(report, cost), repairs, totals(report), report.cost_basis, *side_effects
+    )
+
+
+def advice_headline(report: TuningReport, cost: Cost | None) -> str:
+    """Return the sentence on what some advice saves and repairs."""
+    repaired = [change for change in report.changes if change.is_repair]
     if cost and cost.saving:
         size = f"{money(abs(cost.saving), report.currency)} a month ({share_of(cost.share)})"
         clauses = [f"{'saves' if cost.saving > 0 else 'adds'} {'an estimated ' if cost.is_estimate else ''}{size}"]
@@ -119,9 +129,7 @@ def with_advice(
         headline = f"Not fully checked: {' and '.join(report.unchecked)} did not finish. {headline}"
     elif report.trade_offs:
         headline = f"Caution: this advice makes {counted(len(report.trade_offs), 'drill')} worse. It {effect}."
-    report = replace(report, cost_basis=_cost_basis(cost) if cost else "", side_effects=tuple(side_effects))
-    repairs = _repairs(repaired, report) if repaired else ""
-    return with_headline(report, headline, repairs, totals(report), report.cost_basis, *side_effects)
+    return headline
 
 
 def _changed_requests(report: TuningReport) -> Iterator[str]:

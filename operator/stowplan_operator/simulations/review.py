@@ -13,14 +13,17 @@ import msgspec
 from stowplan_autoscaling.ecosystem.real_names import RealNames
 from stowplan_autoscaling.experiment import ComparisonReport
 from stowplan_autoscaling.experiment.amounts import money
+from stowplan_autoscaling.experiment.wording.cluster_answer import cluster_findings, stated_cost
 from stowplan_autoscaling.experiment.wording.parts import MONTHLY
 from stowplan_autoscaling.experiment.wording.transitions import present_cost
 from stowplan_autoscaling.loading.load import parse_simulation
 from stowplan_autoscaling.results.allocation import BYTES_PER_CORE, UNALLOCATED, BillSplit, Share
+from stowplan_autoscaling.results.findings import is_broken
 from stowplan_autoscaling.text.durations import seconds
 from stowplan_autoscaling.tuning import Budget, Rules, TuningReport
 from stowplan_autoscaling.tuning.equal_limits import held_cut_lines
 from stowplan_autoscaling.tuning.result import ChangeReport, Point
+from stowplan_autoscaling.tuning.sentences import Cost, advice_headline
 from stowplan_operator.planning.question import DEFAULT_LOOKBACK, Answer, TuningAnswer, TuningOptions
 from stowplan_operator.planning.simulation_sources import document_of
 from stowplan_operator.resources.run_status import LONGEST_TEXT, MAX_ITEMS
@@ -93,7 +96,7 @@ def review_outcome(answer: TuningAnswer) -> Outcome:
         summary["saving"] = money(tuning.saving, tuning.currency)
     return msgspec.structs.replace(
         outcome,
-        message=f"{outcome.message} {tuning.summary}",
+        message=_message(outcome.message, answer.cluster, tuning),
         # The comparison has only the unchanged cluster, so its choice says nothing about the advice.
         recommended="",
         verdict="" if outcome.verdict == NO_LIMITS else outcome.verdict,
@@ -103,6 +106,19 @@ def review_outcome(answer: TuningAnswer) -> Outcome:
         summary=summary,
         series=msgspec.json.encode(series),
     )
+
+
+def _message(headline: str, cluster: ComparisonReport, tuning: TuningReport) -> str:
+    """Return the cluster's headline and the advice, so that they agree on repairs and on what a share is of."""
+    cost_sentence, monthly = stated_cost(cluster)
+    has_repairs = any(change.is_repair for change in tuning.changes)
+    if has_repairs and not any(map(is_broken, cluster_findings(cluster))):
+        headline = cost_sentence
+    advice = tuning.summary
+    if tuning.saving and monthly:
+        cost = Cost(tuning.saving, tuning.saving / monthly, is_estimate=tuning.is_quick or cluster.is_estimate)
+        advice = advice_headline(tuning, cost) + advice.removeprefix(tuning.headline)
+    return f"{headline} {advice}"
 
 
 def cost_split(bill: BillSplit) -> dict[str, str]:

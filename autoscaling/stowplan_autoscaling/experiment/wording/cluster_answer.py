@@ -65,7 +65,7 @@ def cluster_answer(
     findings, broken = one_for_each_object(ordered), [found for found in ordered if is_urgent(found)]
     # While a workload is down, the money gets one line.
     is_brief = any(found.down_workload for found in broken) and not (details or report.only)
-    cost, other_cost, above_pools = _cost_sentences(report)
+    cost, other_cost, above_pools, _ = _cost_sentences(report)
     money_sentences = [cost, selection_sentence(report)]
     problems = _finding_blocks(
         report, findings, options, tune_options, patches or {}, is_whole=details or bool(report.only), is_brief=is_brief
@@ -128,6 +128,14 @@ class _CostSentences(NamedTuple):
     headline: str
     assumption: str = ""
     above_pools: str = ""
+    monthly: float = 0.0
+    """The first amount of the headline."""
+
+
+def stated_cost(report: ComparisonReport) -> tuple[str, float]:
+    """Return the sentence on what a cluster costs a month, and that amount."""
+    sentences = _cost_sentences(report)
+    return sentences.headline, sentences.monthly
 
 
 def _cost_sentences(report: ComparisonReport) -> _CostSentences:
@@ -139,7 +147,10 @@ def _cost_sentences(report: ComparisonReport) -> _CostSentences:
     start = "This cluster costs an estimated" if report.is_estimate else "This cluster costs"
     replayed = money(monthly.median, report.currency)
     if present := present_cost(report, report.candidates[0]):
-        return _CostSentences(f"{start} {present} a month, and {replayed} once the simulated autoscaler has settled.")
+        transition = report.candidates[0].transition
+        assert transition is not None
+        headline = f"{start} {present} a month, and {replayed} once the simulated autoscaler has settled."
+        return _CostSentences(headline, monthly=transition.hourly_before * _MONTH / 3600)
     mean, assumption = monthly.median, ""
     if report.backtest is not None and report.backtest.error_of("cost") is not None:
         total = next(total for total in report.backtest.totals if total.name == "cost")
@@ -149,12 +160,13 @@ def _cost_sentences(report: ComparisonReport) -> _CostSentences:
             assumption = f"The split of the money is that of the replay, which costs {replayed} a month."
     nodes, today = counted(len(report.nodes), "node"), report.snapshot_monthly
     if today is None or not _has_history(report) or abs(today - mean) < 1:
-        return _CostSentences(f"{start} {money(mean, report.currency)} a month, on {nodes}.", assumption)
+        return _CostSentences(f"{start} {money(mean, report.currency)} a month, on {nodes}.", assumption, monthly=mean)
     side = "above" if today > mean else "below"
     return _CostSentences(
         f"{start} {money(mean, report.currency)} a month, on average over {seconds(report.duration)}.",
         assumption,
         f"The cluster now has {nodes}, at {money(today, report.currency)} a month, {side} its average",
+        monthly=mean,
     )
 
 

@@ -1,0 +1,28 @@
+"""The sentences of a review agree with each other, and with its outcome."""
+
+import re
+
+import pytest
+from msgspec.structs import replace
+
+from stowplan_operator.simulations import live, review
+from support.prometheus import serving
+from support.recorded_cluster import START, Life, RecordedCluster
+
+
+@pytest.mark.slow
+def test_the_share_is_of_the_stated_cost_and_a_repair_is_not_called_fine(run, tmp_path, monkeypatch):
+    cluster = RecordedCluster(3600)
+    cluster.node("node-0")
+    cluster.workload("web", [Life(created=0, ready=10)], 1.5)
+    snapshot, history = cluster.write(tmp_path / "cluster")
+    monkeypatch.setattr(live, "latest_end", lambda: START + 3600)
+    message_of = review._message
+    monkeypatch.setattr(review, "_message", lambda *parts: message_of(*parts[:2], replace(parts[2], saving=50.0)))
+    with serving(history, tmp_path / "prometheus") as url:
+        outcome = run({"run": {"live": {}, "tune": {}}, "duration": "50m"}, snapshot, prometheus_url=url)
+    assert outcome.summary["advice"]["repairCount"] == 1, outcome.message
+    cost, share = re.match(
+        r"This cluster costs an estimated (\d+) USD .* 50\S* USD a month \((\d+)%\)", outcome.message
+    ).groups()
+    assert int(share) == pytest.approx(100 * 50 / int(cost), abs=1)
