@@ -12,6 +12,7 @@ from autoscaling.pools.objects import (
     dumped_node,
     load,
     needs,
+    node_class,
     node_pool,
     run,
     running,
@@ -145,6 +146,12 @@ def test_a_named_family_with_a_guessed_price_does_not_replace_the_one_that_runs(
     loaded = load(tmp_path, node_pool(needs(AWS + "family", "In", "m5", "m7gn")), dumped_node(), catalog="")
     assert families(loaded) == {"m5"}
     assert "m7gn.large" in loaded.pools[0].last_resort
+
+
+def test_a_pool_of_reservations_alone_prefers_their_types(tmp_path):
+    status = {"capacityReservations": [{"instanceType": "m7i.large", "availabilityZone": "us-east-1a"}]}
+    pool = node_pool(needs("karpenter.sh/capacity-type", "In", "reserved"))
+    assert families(load(tmp_path, pool, dumped(node_class() | {"status": status}), catalog="")) == {"m7i"}
 
 
 def test_no_pod_changes_what_a_pool_offers(tmp_path):

@@ -1,8 +1,10 @@
 """A node group keeps its operating system and its GPUs on another instance type, and smaller machines are a cut."""
 
+import numpy as np
 import pytest
 
 from autoscaling.pools.objects import AWS, dumped_node, load, needs, node_pool
+from stowplan_autoscaling.experiment.capacity.bounds import Room
 from stowplan_autoscaling.experiment.capacity.cuts import cuts_of
 
 GPU, ACCELERATOR = "nvidia.com/gpu", "cloud.google.com/gke-accelerator"
@@ -70,6 +72,8 @@ def test_smaller_machines_are_a_cut_without_an_autoscaler_too(tmp_path, new, is_
     node = member("main", "e2-standard-2")
     cuts = cuts_of(load(tmp_path, node, catalog=""), edited(tmp_path, node, instanceType=new), None)
     assert bool(cuts.pools) == is_cut
+    four_gib = np.array([0, 4 * 2**30, 0, 1])
+    assert (Room(cuts.after.placement).share(four_gib, ["main"]) > 1) == is_cut
 
 
 def test_a_pool_loses_nothing_with_types_that_it_does_not_run(tmp_path):

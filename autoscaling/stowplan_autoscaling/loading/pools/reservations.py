@@ -56,6 +56,8 @@ def with_reservations(
         if offers := (*(() if is_only else machine.offers), *reserved):
             machines.append(replace(machine, offers=offers))
     result = replace(pool, types=tuple(machines))
+    if not result.preferred_types:
+        result = replace(result, last_resort={})
     prices = {
         (machine.name, offer): offer.price * _NEARLY_FREE
         for machine in result.all_types

@@ -223,6 +223,8 @@ class _ObjectPools:
                         raise
                     reason = f"{manifest.described} now allows none of the built-in instance types"
                     self._notices.gap(new_gap("type-not-known", reason, bears_on="Always"))
+                    with suppress(FieldError):
+                        found.append(maker.pool(self._pool_objects.before(manifest), self.objects))
         self._notices.gap(*unlisted_gaps(maker.unlisted, found, self.objects))
         written = {pool.name for pool in self.spec.node_pools}
         for manifest in deleted:
