@@ -2,7 +2,7 @@
 
 import pytest
 
-from pool_simulation.untidy import MINUTE, TYPE, ZONE, ZONES, UntidyWorld
+from pool_simulation.untidy import GPU, MINUTE, TYPE, ZONE, ZONES, UntidyWorld
 from pool_simulation.world import AMOUNTS
 
 SMALL = {"labels": {TYPE: "m5.xlarge"}}
@@ -52,6 +52,19 @@ def test_each_zone_gets_the_nodes_that_it_needs(pods, nodes):
     world.workload("web", 12, **pods)
     figures = figures_of(world)
     assert (figures.pending, figures.add) == (12, nodes)
+
+
+def test_nodes_without_a_type_are_told_apart_by_their_gpus():
+    world = advised([{}, {}, {"amounts": {GPU: "4"}}])
+    world.workload("train", 2, gpus=1)
+    assert figures_of(world).add == 2
+
+
+def test_the_status_says_that_pods_are_too_large_for_the_types():
+    world = advised([SMALL])
+    world.workload("web", 2, 8)
+    assert figures_of(world).add == 0
+    assert "too large" in world.report().note
 
 
 def test_the_zones_share_the_maximum_and_the_event_names_it():

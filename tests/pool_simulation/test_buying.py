@@ -144,6 +144,37 @@ def test_a_pod_that_loses_its_node_to_more_important_ones_gets_another():
     assert (world.scale_ups(), world.pending()) == ([1] * 5, {})
 
 
+def test_pods_that_give_up_before_their_nodes_are_judged_count_too():
+    world = scaled(9, labels=SSD)
+    for number in range(5):
+        world.workload(f"build-{number}", 1, nodeSelector=SSD)
+        world.run(2 * MINUTE)
+        world.replicas[f"build-{number}"] = 0
+        world.pods.popitem()
+        world.run(5 * MINUTE)
+    assert world.scale_ups() == [1, 1, 1]
+
+
+@pytest.mark.parametrize(("unlabelled", "scale_ups"), [(1, [2]), (2, [])])
+def test_the_spec_decides_a_tie_of_labels_and_the_status_says_when_it_is_outvoted(unlabelled, scale_ups):
+    world = scaled(unlabelled)
+    world.machine(labels=SSD)
+    world.template = {"labels": SSD}
+    world.pool(labels=SSD)
+    world.workload("db", 2, nodeSelector=SSD)
+    world.run(3 * MINUTE)
+    assert (world.scale_ups(), "differ from the spec" in world.report().note) == (scale_ups, not scale_ups)
+
+
+def test_a_taint_for_maintenance_is_not_remembered_after_its_node():
+    world = scaled(1, used=0)
+    world.run(10)
+    world.touch(world.nodes["first-0"])["spec"]["taints"] = list(MAINTENANCE)
+    assert world.run(3 * MINUTE, lambda: not world.nodes)
+    world.workload("web", 1)
+    assert world.run(2 * MINUTE, world.scale_ups)
+
+
 def test_stock_outs_are_not_useless_scale_ups():
     world = scaled(1)
     world.pool(autoscaling={"maxNodeProvisionTime": "1m"})

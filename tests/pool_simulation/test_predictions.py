@@ -59,6 +59,13 @@ def predicted_and_real(tmp_path, world):
         ([PLAIN], {}, {"schedulerName": "ssd"}, 1),
         ([PLAIN, LARGE, LARGE], {}, {"cpu": 8}, 5),
         ([LARGE, PLAIN, PLAIN], {"limits": {"cpu": "32"}}, {}, 5),
+        ([LARGE | {"labels": {}}] * 2, {}, {"cpu": 8}, 4),
+        (
+            [{"labels": {TYPE: "small"}, "amounts": {"cpu": "2"}, "used": 2}] * 2,
+            {"limits": {"cpu": "10"}},
+            {"cpu": 2},
+            5,
+        ),
         ([PLAIN] * 3, {}, {"spreads": True}, 7),
         ([], KWOK, TOLERANT | {"nodeSelector": {ZONE: "b"}}, 4),
         ([], KWOK | {"max": 2}, TOLERANT, 2),

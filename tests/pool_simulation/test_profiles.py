@@ -85,6 +85,21 @@ def test_a_routed_pod_has_the_rules_of_its_namespace_only_while_the_profile_runs
     assert is_drained(world)
 
 
+def test_a_scheduler_name_that_a_webhook_sets_is_expected_on_the_replacement_too():
+    world = underused("default-scheduler")
+    world.profile("own", requires=BATCH)
+    assert not is_drained(world)
+
+
+def test_pods_that_another_scheduler_has_tried_get_nodes_beside_a_paused_profile_of_its_name():
+    world = UntidyWorld()
+    world.pool(mode="Scale")
+    world.pause("default-scheduler")
+    world.workload("web", 2)
+    world.run(3 * MINUTE)
+    assert world.scale_ups() == [2]
+
+
 @pytest.mark.parametrize("spreads", [True, False])
 def test_a_default_spread_keeps_the_last_room_in_a_zone(spreads):
     world = underused()

@@ -52,7 +52,8 @@ class Operation:
 
     mode: Literal["Recommend", "Scale", "Kwok"]
     limits: Mapping[str, str] = field(default_factory=dict)
-    node_selector: Mapping[str, str] = field(default_factory=dict)
+    labels: Mapping[str, str] = field(default_factory=dict)
+    """Those that the spec and its selector ask of a node."""
     launches_peers: bool = False
     """Whether a simulated target launches nodes like those that it has, and not those that the spec describes."""
 

@@ -35,7 +35,7 @@ from .node_pools.running import NodePools
 from .objects import Objects
 from .observed import text
 from .profiles.choosing import Compiler
-from .profiles.memory_store import MemoryStore, scheduler_names
+from .profiles.memory_store import MemoryStore
 from .profiles.url_checking import UrlChecking
 from .reconcile import Desired, Situation, reconcile, shutdown_statuses
 from .simulations.runs import Known
@@ -132,7 +132,6 @@ class Term:
         self._backoff = Backoff(random.Random(), first=0.5, most=15.0, quiet=60.0)
         self._child_groups: set[str] = set()
         self._is_loaded = False
-        self._served_names: set[str] = set()
         self._list_at = 0.0
         self._again_at = math.inf
         self._round_began: float | None = None
@@ -269,8 +268,7 @@ class Term:
         self._metrics.reconciliations.inc()
         with self._metrics.seconds.time():
             desired = reconcile(situation, self._compiler, self._settings.groups, time.time_ns())
-        self._served_names |= scheduler_names(situation.memory)
-        known = live_profiles(desired.verdicts, situation.reports, self._served_names.union(self._memory.deleted))
+        known = live_profiles(desired.verdicts, situation.reports, self._memory.served)
         self._pools.want(self._objects.of(NODE_POOL), situation.reports, known)
         return desired
 

@@ -100,7 +100,7 @@ def define(
     pool = replace(
         pool,
         spec=pool.spec.model_copy(update={"autoscaling": parsed.autoscaling}),
-        operation=Operation(mode=parsed.mode, limits=parsed.limits, node_selector=selector),
+        operation=Operation(mode=parsed.mode, limits=parsed.limits, labels={**parsed.labels, **selector}),
     )
     return Definition(uid=uid, spec=parsed, pool=pool, state=PoolState(pool), prices=prices)
 

@@ -9,7 +9,7 @@ from typing import Final
 
 from stowplan_autoscaling.prices.rates import family_of_type
 from stowplan_autoscaling.spec.node_pools import InstanceType
-from stowplan_autoscaling.supply.own_pools.groups import NodeKind, kind_of
+from stowplan_autoscaling.supply.own_pools.groups import GPU, NodeKind, kind_of
 from stowplan_autoscaling.supply.pools import (
     ARCH_LABEL,
     CAPACITY_TYPE_LABEL,
@@ -68,6 +68,8 @@ def with_usable_offers(pool: Pool, spec: NodePoolSpec, nodes: Sequence[Node], pr
     running = sorted({kind.capacity_type for kind in kinds}) or [capacity_type_of(spec.node_selector)]
     # The API server fills in the default, so it cannot be told from a choice.
     follows_nodes = spec.capacity_types == (ON_DEMAND,) and (not spec.machines or running == [SPOT])
+    if spec.machines and capacity_type_of(spec.node_selector) != SPOT:
+        running.append(ON_DEMAND)
     types, selected = [], []
     for machine in pool.types:
         capacity_types = running if follows_nodes else sorted({offer.capacity_type for offer in machine.offers})
@@ -91,6 +93,7 @@ def _kinds(name: str, spec: NodePoolSpec, nodes: Sequence[Node]) -> list[NodeKin
 def _by_size(kind: NodeKind) -> InstanceType:
     architecture = kind.architecture or "amd64"
     name = f"{parse_quantity(kind.cpu) / NANOS:g}cpu-{parse_quantity(kind.memory) / _GIB:.0f}gi-{architecture}"
-    return InstanceType(
-        name=name, architecture=architecture, capacity={"cpu": str(kind.cpu), "memory": str(kind.memory)}
-    )
+    capacity = {"cpu": str(kind.cpu), "memory": str(kind.memory)}
+    if parse_quantity(kind.gpus):
+        name, capacity[GPU] = f"{name}-{kind.gpus}gpu", str(kind.gpus)
+    return InstanceType(name=name, architecture=architecture, capacity=capacity)

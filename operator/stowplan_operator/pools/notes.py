@@ -74,6 +74,12 @@ def at_maximum(figures: Figures) -> str:
 def _about_growing(pool: RunningPool, figures: Figures) -> Iterator[str]:
     if figures.unhelped:
         yield f"pods stay Pending at its maximum of {node_count(figures.most)} (spec.max, spec.limits)"
+    if pool.state.unlike_spec:
+        yield (
+            f"some pods get no node, because most nodes of the target differ from the spec ({pool.state.unlike_spec})"
+        )
+    elif pool.state.has_too_large_pods:
+        yield "some Pending pods are too large for its instance types (see spec.machines)"
     if pool.state.zone_bound_pods:
         yield "pods wait for a node in a certain zone, which mode Scale cannot choose: use a pool for each zone"
     unhelped = pool.state.guard.unhelped

@@ -131,7 +131,7 @@ class NodePool(Part):
     api_version: Literal["stowplan.io/v1alpha1"] = needed("stowplan.io/v1alpha1.")
     kind: Literal["NodePool"] = needed("NodePool.")
     metadata: ObjectMeta = needed("Standard object metadata.")
-    spec: NodePoolSpec = option({}, "The pool.")
+    spec: NodePoolSpec = needed("The pool.")
     status: NodePoolStatus = option({}, "What the pool has and does.")
 
 

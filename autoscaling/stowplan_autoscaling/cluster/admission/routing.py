@@ -8,6 +8,7 @@ from stowplan_autoscaling.cluster.pods import ClusterPod
 from stowplan_scheduler.defaulting import DEFAULT_SCHEDULER_NAME
 from stowplan_scheduler.objects import Pod
 
+PROFILE_LABEL: Final = "stowplan.io/profile"
 OPT_OUT_LABEL: Final = "stowplan.io/route"
 CRITICAL_CLASSES: Final = ("system-node-critical", "system-cluster-critical")
 

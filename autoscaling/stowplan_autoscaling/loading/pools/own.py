@@ -18,7 +18,7 @@ from stowplan_autoscaling.spec.gaps import new_gap
 from stowplan_autoscaling.spec.node_pools import NEVER, Autoscaling, InstanceType, NodePool, ProviderSpec
 from stowplan_autoscaling.spec.recording import Gap
 from stowplan_autoscaling.spec.supply import SupplySpec
-from stowplan_autoscaling.supply.pools import KWOK_KEY, POOL_LABEL, Operation
+from stowplan_autoscaling.supply.pools import INSTANCE_TYPE_LABEL, KWOK_KEY, POOL_LABEL, Operation
 from stowplan_scheduler.quantity import parse_quantity
 
 NO_KWOK_TAINT: Final = "--no-kwok-taint"
@@ -75,11 +75,16 @@ def as_operated(own: OwnPool, objects: Sequence[Manifest], warnings: list[str]) 
             raise FieldError(f"spec.{field}", f"mode {own.mode} takes exactly one: use one pool for each")
     if own.mode == "Scale" and not own.target:
         raise FieldError("spec.target", "is required in mode Scale")
-    sizes = {**own.machines[0].capacity, "nodes": 1}
+    sizes = [{**own.machines[0].capacity, "nodes": 1}]
+    if own.mode == "Scale":
+        # The limits hold more nodes of a target whose machines are smaller than the spec says.
+        members = (node for node in objects if node.kind == "Node" and _is_member(own, node))
+        others = (node for node in members if labels_of_node(node).get(INSTANCE_TYPE_LABEL) != own.machines[0].name)
+        sizes += [sizes[0] | dict(at(node.value, "status", "capacity")) for node in others]
     limits = [
         parse_quantity(limit) // size
         for name, limit in own.limits.items()
-        if (size := parse_quantity(sizes.get(name, 0)))
+        if (size := min(parse_quantity(amounts.get(name, 0)) for amounts in sizes))
     ]
     most = min([*limits, *(() if own.max is None else (own.max,))], default=None)
     update: dict[str, Any] = {
@@ -99,17 +104,19 @@ def as_operated(own: OwnPool, objects: Sequence[Manifest], warnings: list[str]) 
     return own.model_copy(update=update)
 
 
-def operation_of(own: OwnPool, live: OwnPool | None, *, has_nodes: bool) -> Operation:
+def operation_of(own: OwnPool, live: OwnPool | None, warnings: list[str], *, has_nodes: bool) -> Operation:
     """Return how the operator runs a pool in mode Scale or Kwok. `live` is the pool before a change."""
     assert own.mode is not None
-    # Whoever describes other nodes is taken to change the target as well.
     describes_others = live is not None and bool(live.machines) and _new_node(live) != _new_node(own)
+    if own.mode == "Scale" and describes_others:
+        warnings.append(f"NodePool {own.name}: its target is assumed to change too, and to launch what the spec says")
     launches_peers = own.mode == "Scale" and has_nodes and not describes_others
-    return Operation(mode=own.mode, limits=own.limits, launches_peers=launches_peers)
+    return Operation(mode=own.mode, limits=own.limits, labels=own.labels, launches_peers=launches_peers)
 
 
 def _new_node(own: OwnPool) -> object:
-    return own.machines, own.capacity_types, own.labels, own.taints
+    machines = [machine.model_copy(update={"price": None, "spot_price": None}) for machine in own.machines]
+    return machines, own.capacity_types, own.labels, own.taints
 
 
 def with_members(own: OwnPool, objects: Sequence[Manifest]) -> list[Manifest]:

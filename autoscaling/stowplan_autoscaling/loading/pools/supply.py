@@ -199,6 +199,11 @@ class _ObjectPools:
                     if types.own(machine.name) != machine:
                         types.add(machine, f"spec.machines[{index}]")
                 pool = pool_of(own.pool(), self.spec, types, self.objects, "spec")
+                if own.mode == "Scale":
+                    # The nodes of a target are the pool's even without a label for their type.
+                    offers = node_offers(self.spec, types, list(members_of(own.name, self.objects).values()))
+                    given = {name: pool.given.get(name, (pool.types[0], offer)) for name, offer in offers.items()}
+                    pool = replace(pool, given=given)
                 found.append(replace(pool, origin=manifest.described, operation=self._operations.get(own.name)))
         deleted = [pool for pool in self._pool_objects.deleted_pools if self._nodes_of(pool)]
         if not self._karpenters and not self._waiting and not deleted:
@@ -319,7 +324,9 @@ class _ObjectPools:
                 self._notices.gap(beside_karpenter(manifest))
                 return
             self.objects = with_members(own, self.objects)
-            operation = operation_of(written, before, has_nodes=bool(members_of(own.name, self.objects)))
+            operation = operation_of(
+                written, before, self._warnings, has_nodes=bool(members_of(own.name, self.objects))
+            )
             self._operations[own.name] = operation
             if operation.launches_peers:
                 # A label of the spec that the real nodes lack must not appear on them.

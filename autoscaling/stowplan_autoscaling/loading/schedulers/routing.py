@@ -9,6 +9,7 @@ from collections.abc import Collection, Iterable, Mapping, Sequence
 from dataclasses import dataclass
 from typing import Any, Final
 
+from stowplan_autoscaling.cluster.admission.routing import PROFILE_LABEL as PROFILE_LABEL  # noqa: PLC0414
 from stowplan_autoscaling.inputs.errors import shown
 from stowplan_autoscaling.loading.manifests import Manifest
 from stowplan_autoscaling.loading.owners import RECORDED_POD, at, controller_in, put, template_of, with_template
@@ -18,7 +19,6 @@ from stowplan_scheduler.versions import KubernetesVersion
 
 from .running import RunningSchedulers
 
-PROFILE_LABEL: Final = "stowplan.io/profile"
 FIRST_POLICY_VERSION: Final = KubernetesVersion(36)
 """MutatingAdmissionPolicy is on by default from this release."""
 _NEVER_ROUTED: Final = frozenset({"kube-system", "stowplan-system"})

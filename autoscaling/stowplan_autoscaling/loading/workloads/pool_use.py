@@ -46,7 +46,9 @@ def groups_over_zones(pools: Sequence[Pool], objects: Sequence[Manifest], demand
     picky = [(name, pod) for name, pod in pods_of(objects, demands) if name in with_disks or minds_zones(pod)]
     for index, pool in wide:
         name = next((name for name, pod in picky if not problem_of(pod, pool)), None)
-        if name is not None:
+        if name is not None and pool.operation is not None and pool.operation.mode == "Scale":
+            yield f"{pool.origin}: {name} has zone constraints, but mode Scale cannot choose a zone: use a pool for each"
+        elif name is not None and pool.operation is None:
             yield (
                 f"spec.nodePools[{index}].zones: {name} has zone constraints, but the Cluster Autoscaler assumes "
                 f"that all new nodes of {pool.name} are in one zone and may leave its pods pending: give it a pool "

@@ -49,6 +49,8 @@ from .snapshot import ClusterSnapshot, NodeFilter
 from .taints import DELETION_CANDIDATE, TO_BE_DELETED, TaintConfig, has_taint
 from .templates import TemplateNode, TemplateProvider
 
+UPCOMING: Final = "upcoming-{}"
+"""With its number, this ends the name of a node that is on its way."""
 MAX_DELETION_TIME: Final = 5 * MINUTE
 """After this a deleted machine should be gone from the list of nodes."""
 
@@ -148,7 +150,7 @@ class StaticAutoscaler:
     ) -> None:
         """Upcoming nodes, pending pods, scale-up, scale-down."""
         counts, registered = self.cluster_state.upcoming_nodes(now)
-        self._add_upcoming(counts, templates, "upcoming-{}")
+        self._add_upcoming(counts, templates, UPCOMING)
         upcoming = set(registered)
         for name in registered:
             self.snapshot.remove(name)

@@ -15,19 +15,25 @@ from stowplan_autoscaling.supply.cluster_autoscaler.node_groups import NodeGroup
 from stowplan_autoscaling.supply.cluster_autoscaler.observation import Observation, ObservedNode
 from stowplan_autoscaling.supply.cluster_autoscaler.options import AutoscalingOptions
 from stowplan_autoscaling.supply.cluster_autoscaler.scale_down import ActuationStatus
-from stowplan_autoscaling.supply.cluster_autoscaler.static_autoscaler import StaticAutoscaler
+from stowplan_autoscaling.supply.cluster_autoscaler.static_autoscaler import UPCOMING, StaticAutoscaler
 from stowplan_autoscaling.supply.cluster_autoscaler.templates import TemplateNode
 from stowplan_scheduler.framework.pod_info import PodInfo, PodShape
 from stowplan_scheduler.framework.runtime import Profile
+from stowplan_scheduler.framework.status import Status
 from stowplan_scheduler.objects import Pod
 
 from .drains import PoolDrains
+from .groups import kind_of
 from .guard import Needs, needs_of
 from .parts import PoolOrchestrator, PoolPendingPods, PoolSnapshot, PoolTemplates
 from .pool import PoolState
 from .profiles import FindOwner, PodProfiles, Profiles
 
 _SPREADING_PLUGINS: Final = frozenset({"PodTopologySpread", "InterPodAffinity"})
+
+
+def _rule_of(status: Status) -> str:
+    return "" if status.is_success else f"{status.plugin}: {', '.join(status.reasons)}"
 
 
 class PoolAutoscaler(StaticAutoscaler):
@@ -106,8 +112,11 @@ class PoolAutoscaler(StaticAutoscaler):
         """Return the UIDs of the unschedulable pods that would fit on a new node, by the name of the pool."""
         found: dict[str, set[str]] = defaultdict(set)
         batches = self._waiting_batches()
+        for pool in self._pools:
+            pool.has_too_large_pods = False
         if not batches:
             return found
+        too_large: dict[str, set[str]] = defaultdict(set)
         self.snapshot.fork()
         try:
             self.snapshot.reserve(template.name for template in self._new_nodes.values())
@@ -118,8 +127,12 @@ class PoolAutoscaler(StaticAutoscaler):
                 for pods, status in zip(left, statuses, strict=True):
                     if status.is_success:
                         fitting.update(pod.uid for pod in pods)
+                    elif status.plugin == "NodeResourcesFit":
+                        too_large[self._by_group[group].name].add(pods[0].uid)
         finally:
             self.snapshot.revert()
+        for pool in self._pools:
+            pool.has_too_large_pods = bool(too_large[pool.name].difference(*found.values()))
         return found
 
     # ---- what the pools have -----------------------------------------------------------------
@@ -172,6 +185,8 @@ class PoolAutoscaler(StaticAutoscaler):
             self._new_nodes = {group: templates[group] for group in self._by_group} | {
                 pool.name: self._in_best_zone(pool, templates[pool.name], batches) for pool in targets
             }
+            for pool in targets:
+                pool.unlike_spec = self._why_unlike_spec(pool, [pods[0] for pods in batches])
         self._judge_scale_ups([pool for pool in targets if not pool.guard.is_idle], batches, now)
         super()._scale({**templates, **self._new_nodes}, status, now, result)
 
@@ -197,6 +212,16 @@ class PoolAutoscaler(StaticAutoscaler):
                     best = fitting[0]
         return best
 
+    def _why_unlike_spec(self, pool: PoolState, pods: Sequence[PodInfo]) -> str:
+        if not pods:
+            return ""
+        usual = self._new_nodes[pool.name]
+        model = pool.models.in_zone(pool.models.written[pool.name], kind_of(usual.node).zone)
+        written = self._templates.from_model(self.observation, self.table.groups[pool.name], model)
+        by_peers, by_spec = (self.snapshot.check_template(pods, template) for template in (usual, written))
+        refusals = (_rule_of(real) for real, described in zip(by_peers, by_spec, strict=True) if described.is_success)
+        return next(filter(None, refusals), "")
+
     def _judge_scale_ups(self, pools: Sequence[PoolState], batches: Sequence[list[PodInfo]], now: int) -> None:
         self.snapshot.is_held = None
         if not pools:
@@ -209,12 +234,16 @@ class PoolAutoscaler(StaticAutoscaler):
             if before != (guard.held, guard.on_probation):
                 self.observation.version += 1
         guards = {self._new_nodes[pool.name].name: pool.guard for pool in pools if pool.guard.held}
+        upcoming = {
+            f"{self._new_nodes[pool.name].name}-{UPCOMING.format(number)}": pool.guard
+            for pool in pools
+            for number in range(self.cluster_state.upcoming(pool.name))
+        }
         known_needs = cache(needs_of)
 
         def is_held(pod: PodInfo, name: str) -> bool:
             # A held pod that took an upcoming node would make the pool buy another for the pod that it displaces.
-            template = name.rpartition("-upcoming-")[0]
-            guard = guards.get(name) or guards.get(template)
+            guard = guards.get(name) or upcoming.get(name)
             if guard is None or known_needs(pod) not in guard.held:
                 return False
             return name in guards or not guard.expects_nodes_for(known_needs(pod))
@@ -223,10 +252,7 @@ class PoolAutoscaler(StaticAutoscaler):
             self.snapshot.is_held = is_held
 
     def _why_refused(self, pod: Pod, node: str) -> str:
-        status = self.snapshot.check_emptied(self.observation.interner.info(pod), node)
-        if status.is_success:
-            return ""
-        return f"{status.plugin}: {', '.join(status.reasons)}"
+        return _rule_of(self.snapshot.check_emptied(self.observation.interner.info(pod), node))
 
     def _scale_up(
         self, pods: Sequence[PodInfo], templates: Mapping[str, TemplateNode], now: int, result: LoopResult

@@ -19,6 +19,7 @@ from stowplan_scheduler.names import ZONE_LABEL
 from stowplan_scheduler.objects import Node
 from stowplan_scheduler.quantity import parse_quantity
 
+GPU: Final = "nvidia.com/gpu"
 _DEFAULT_MAX: Final = 1000
 _SAME_SIZE: Final = 0.15
 """A node reports up to this share less memory than its type advertises."""
@@ -40,6 +41,7 @@ class NodeKind(NamedTuple):
     architecture: str
     cpu: str | float
     memory: str | float
+    gpus: str | float
 
 
 def kind_of(node: Node) -> NodeKind:
@@ -52,6 +54,7 @@ def kind_of(node: Node) -> NodeKind:
         labels.get(ARCH_LABEL, ""),
         capacity.get("cpu", 0),
         capacity.get("memory", 0),
+        capacity.get(GPU, "0"),
     )
 
 
@@ -79,7 +82,11 @@ class PoolGroups:
     def listed_type(self, node: Node) -> MachineType | None:
         """Return the type that the node's label names, or else one of its size. Two known types never match."""
         named = self._types.get(node.metadata.labels.get(INSTANCE_TYPE_LABEL, ""))
-        return named or next((machine for machine in self.pool.types if _could_be(kind_of(node), machine)), None)
+        if named is not None:
+            return named
+        kind = kind_of(node)
+        alike = [machine for machine in self.pool.types if _could_be(kind, machine)]
+        return max(alike, key=lambda machine: machine.capacity.get(GPU, "0") == kind.gpus, default=None)
 
     def group_of(self, node: Node | None, zone: str = "") -> str:
         """Return the id of the group that is closest to a node, or to an instance in `zone` that has no node yet."""

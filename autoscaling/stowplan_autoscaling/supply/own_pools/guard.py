@@ -27,7 +27,7 @@ WhyRefused = Callable[[Pod, str], str]
 
 
 def needs_of(pod: PodInfo) -> Needs:
-    """Return what a pod asks of a node. Unlike its shape, that stays the same for the next Job or release."""
+    """Return what a pod asks of a node. Unlike its shape, that leaves out its labels, owner and images."""
     spec, requests = pod.pod.spec, pod.shape.fit
     amounts = (requests.milli_cpu, requests.memory, requests.ephemeral_storage, dict(requests.scalar))
     rules = (spec.node_selector, spec.affinity, spec.tolerations, spec.topology_spread_constraints)
@@ -36,13 +36,14 @@ def needs_of(pod: PodInfo) -> Needs:
     return msgspec.msgpack.encode(needs, order="deterministic")
 
 
-@dataclass(slots=True)
+@dataclass(slots=True, eq=False)
 class _ScaleUp:
     """A scale-up that is not judged yet. `missing` counts its nodes that are still to become Ready."""
 
     missing: int
-    takers: dict[Needs, set[str]]
-    """For the pods that caused it, the nodes that would take them."""
+    pods: dict[Needs, Pod]
+    """The pods that caused it. They are judged even if they have given up since."""
+    takers: dict[Needs, set[str]] = field(default_factory=dict)
     ready_at: dict[str, int] = field(default_factory=dict)
     reasons: dict[Needs, str] = field(default_factory=dict)
 
@@ -88,11 +89,11 @@ class ScaleUpGuard:
     def ordered(self, nodes: int, pods: Iterable[PodInfo], members: Sequence[ObservedNode]) -> None:
         """Note a scale-up of a pool that has the nodes `members`."""
         self._known.update(seen.node.metadata.name for seen in members if seen.ready)
-        self._open.append(_ScaleUp(nodes, {needs_of(pod): set() for pod in pods}))
+        self._open.append(_ScaleUp(nodes, {needs_of(pod): pod.pod for pod in pods}))
 
     def expects_nodes_for(self, needs: Needs) -> bool:
         """Return whether nodes that were ordered for such pods are still to come."""
-        return any(scale_up.missing and needs in scale_up.takers for scale_up in self._open)
+        return any(scale_up.missing and needs in scale_up.pods for scale_up in self._open)
 
     def update(
         self,
@@ -107,16 +108,16 @@ class ScaleUpGuard:
         staying = {seen.node.metadata.name for seen in members if is_staying(seen)}
         self._known.intersection_update(seen.node.metadata.name for seen in members)
         self._note_arrivals(sorted(staying - self._known), upcoming, now)
-        for scale_up in self._open:
-            for needs, takers in scale_up.takers.items():
-                if needs not in waiting:
-                    continue
+        for scale_up in list(self._open):
+            for needs, pod in scale_up.pods.items():
+                takers = scale_up.takers.setdefault(needs, set())
                 for name in sorted(staying.intersection(scale_up.ready_at) - takers):
-                    if reason := why_refused(waiting[needs], name):
+                    if reason := why_refused(waiting.get(needs, pod), name):
                         scale_up.reasons[needs] = reason
                     else:
                         takers.add(name)
-        self._open = [scale_up for scale_up in self._open if not self._judge(scale_up, waiting, now)]
+            if self._judge(scale_up, waiting, now):
+                self._open.remove(scale_up)
         for needs, record in list(self._records.items()):
             record.pod = waiting.get(needs, record.pod)
             record.useless_nodes &= self._known
@@ -125,7 +126,7 @@ class ScaleUpGuard:
             is_forgotten = needs not in waiting and now >= record.retry_at
             if is_forgotten or not all(why_refused(record.pod, name) for name in nodes):
                 del self._records[needs]
-            elif any(needs in scale_up.takers for scale_up in self._open):
+            elif any(needs in scale_up.pods for scale_up in self._open):
                 self.held.add(needs)
             elif record.is_stopped and (record.useless_nodes or now < record.retry_at):
                 self.held.add(needs)
@@ -153,14 +154,12 @@ class ScaleUpGuard:
         is_known = not young and not scale_up.missing
         for needs, reason in scale_up.reasons.items():
             takers = scale_up.takers[needs]
-            if needs not in waiting:
-                continue
             if is_known and not takers:
-                record = self._records.setdefault(needs, Unhelped(pod=waiting[needs]))
+                record = self._records.setdefault(needs, Unhelped(pod=scale_up.pods[needs]))
                 record.reason, record.retry_at = reason, now + RETRY_AFTER
                 record.scale_ups += 1
                 record.useless_nodes.update(scale_up.ready_at)
-            elif young - takers or not takers:
+            elif needs in waiting and (young - takers or not takers):
                 self.held.add(needs)
                 self.on_probation |= young - takers
         return is_known

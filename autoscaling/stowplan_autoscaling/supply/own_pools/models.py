@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import dataclasses
 import math
 from collections import defaultdict
 from collections.abc import Sequence
@@ -13,7 +14,7 @@ from stowplan_autoscaling.supply.cluster_autoscaler.observation import ObservedN
 from stowplan_autoscaling.supply.cluster_autoscaler.options import HOUR
 from stowplan_autoscaling.supply.pools import INSTANCE_TYPE_LABEL, capacity_type_of, node_of
 from stowplan_scheduler.names import ZONE_LABEL
-from stowplan_scheduler.objects import Node
+from stowplan_scheduler.objects import Node, Taint
 
 from .groups import PoolGroups, Purchase
 from .peers import commonest, in_zone, is_staying, of_another_type, usual_node, with_capacity_type, with_labels
@@ -34,12 +35,13 @@ class NodeModels:
 
     def __init__(self, groups: PoolGroups) -> None:
         self._groups = groups
-        self._written = {group: Model(self._from_spec(purchase)) for group, purchase in groups.purchases.items()}
-        self.by_group = self._written
+        self.written = {group: Model(self._from_spec(purchase)) for group, purchase in groups.purchases.items()}
+        self.by_group = self.written
         self._members: Sequence[ObservedNode] = ()
         self._present: dict[str, ObservedNode] = {}
         self._removed: list[tuple[ObservedNode, int]] = []
         """The removed peers, each with the time at which it is forgotten."""
+        self._first_taints: dict[str, tuple[Taint, ...]] = {}
         self._by_zone: dict[str, list[Node]] = {}
 
     @property
@@ -67,7 +69,7 @@ class NodeModels:
         self._by_zone = defaultdict(list)
         for node in peers:
             self._by_zone[node.metadata.labels.get(ZONE_LABEL, "")].append(node)
-        models = self._written
+        models = self.written
         if peers:
             models = self._of_target(peers) if mode == "Scale" else self._of_offers(peers)
         if models == self.by_group:
@@ -77,13 +79,21 @@ class NodeModels:
 
     def _remember_removed(self, present: dict[str, ObservedNode], now: int) -> None:
         """Keep the removed nodes that were the newest. Without them, the pool would order the same ones again."""
-        gone = [(seen, now + REMEMBERED_FOR) for name, seen in self._present.items() if name not in present]
+        for name, seen in self._present.items():
+            if name not in present:
+                # A later taint, such as one for maintenance, says nothing about the target.
+                taints = tuple(taint for taint in self._first_taints[name] if taint in seen.node.spec.taints)
+                node = replace(seen.node, spec=replace(seen.node.spec, taints=taints))
+                self._removed.append((dataclasses.replace(seen, node=node), now + REMEMBERED_FOR))
+        self._first_taints = {
+            name: self._first_taints.get(name, seen.node.spec.taints) for name, seen in present.items()
+        }
         newest = max((seen.created for seen in present.values()), default=-math.inf)
-        self._removed = [(seen, end) for seen, end in (*self._removed, *gone) if seen.created > newest and now < end]
+        self._removed = [(seen, end) for seen, end in self._removed if seen.created > newest and now < end]
 
     def _from_spec(self, purchase: Purchase) -> Node:
         node = node_of(self._groups.pool, *purchase, "template", ready=True)
-        return with_labels(node, {**node.metadata.labels, **self._groups.operation.node_selector})
+        return with_labels(node, {**node.metadata.labels, **self._groups.operation.labels})
 
     def _of_target(self, peers: Sequence[Node]) -> dict[str, Model]:
         """Return the model of mode Scale. The target decides what comes, so its nodes outweigh the spec."""
@@ -95,7 +105,7 @@ class NodeModels:
         capacity_type = commonest(capacity_type_of(node.metadata.labels) for node in alike)
         # Among equal zones it is the first by name, so that the model does not follow each new node.
         zone = max(sorted(self._by_zone), key=lambda zone: len(self._by_zone[zone]))
-        return {self._groups.pool.name: self.in_zone(_model_of(alike, capacity_type), zone)}
+        return {self._groups.pool.name: self.in_zone(self._model_of(alike, capacity_type), zone)}
 
     def _of_offers(self, peers: Sequence[Node]) -> dict[str, Model]:
         """Return the models of mode Recommend."""
@@ -106,10 +116,10 @@ class NodeModels:
         usual: dict[tuple[str, str], Model] = {}
         models = {}
         for group, (machine, offer) in self._groups.purchases.items():
-            alike, written = by_type.get(machine.name), self._written[group].node
+            alike, written = by_type.get(machine.name), self.written[group].node
             key = (machine.name if alike else "", offer.capacity_type)
             if key not in usual:
-                usual[key] = _model_of(alike or peers, offer.capacity_type)
+                usual[key] = self._model_of(alike or peers, offer.capacity_type)
             node, examples = self.in_zone(usual[key], offer.zone)
             if alike:
                 allocatable = {**written.status.allocatable, **node.status.allocatable}
@@ -119,9 +129,8 @@ class NodeModels:
                 models[group] = Model(of_another_type(node, written))
         return models
 
-
-def _model_of(nodes: Sequence[Node], capacity_type: str) -> Model:
-    peers = [node for node in nodes if capacity_type_of(node.metadata.labels) == capacity_type] or nodes
-    # The oldest peers have had the time to start their DaemonSet pods.
-    examples = tuple(node.metadata.name for node in peers[-_SAMPLE:])
-    return Model(with_capacity_type(usual_node(peers), capacity_type), examples)
+    def _model_of(self, nodes: Sequence[Node], capacity_type: str) -> Model:
+        peers = [node for node in nodes if capacity_type_of(node.metadata.labels) == capacity_type] or nodes
+        # The oldest peers have had the time to start their DaemonSet pods.
+        examples = tuple(node.metadata.name for node in peers[-_SAMPLE:])
+        return Model(with_capacity_type(usual_node(peers, self._groups.operation.labels), capacity_type), examples)

@@ -102,7 +102,7 @@ class PoolPendingPods(PendingPods):
     profiles: PodProfiles
 
     def _counts(self, pod: ObservedPod) -> bool:
-        return super()._counts(pod) and not self.profiles.why_never_placed(pod.info)
+        return super()._counts(pod) and not self.profiles.needs_no_node(pod.info)
 
 
 class PoolOrchestrator(ScaleUpOrchestrator):

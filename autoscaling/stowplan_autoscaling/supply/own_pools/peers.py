@@ -44,9 +44,15 @@ def commonest(values: Iterable[T]) -> T:
     return value
 
 
-def usual_node(peers: Sequence[Node]) -> Node:
-    """Return a node with the labels, taints and resources of most peers. The earlier peer decides a tie of values."""
+def usual_node(peers: Sequence[Node], written_labels: Mapping[str, str]) -> Node:
+    """Return a node with the labels, taints and resources of most peers.
+
+    The earlier peer decides a tie of values, and the spec's labels decide about a label that half of the peers have.
+    """
     labels = _usual([node.metadata.labels for node in peers])
+    for key, value in written_labels.items():
+        if 2 * sum(node.metadata.labels.get(key) == value for node in peers) == len(peers):
+            labels[key] = value
     labels.pop(HOSTNAME_LABEL, None)
     taints = _usual([{(taint.key, taint.effect): taint.value for taint in node.spec.taints} for node in peers])
     usual_taints = (Taint(key=key, value=value, effect=effect) for (key, effect), value in taints.items())

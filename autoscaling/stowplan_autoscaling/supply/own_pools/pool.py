@@ -33,6 +33,9 @@ class PoolState:
         """How many more nodes max and limits allowed when the last loop began, of the type that leaves most."""
         self.zone_bound_pods = 0
         """In mode Scale, the Pending pods that would fit on a new node in only some of the pool's zones."""
+        self.unlike_spec = ""
+        """In mode Scale, why a node like the peers refuses a Pending pod that the spec's node would take."""
+        self.has_too_large_pods = False
         self._registered: Counter[str | None] = Counter()
         self._used: Counter[str] = Counter()
 

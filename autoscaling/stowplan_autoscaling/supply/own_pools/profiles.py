@@ -7,7 +7,7 @@ from collections.abc import Callable, Mapping
 from dataclasses import dataclass, field
 from typing import Any, Final
 
-from stowplan_autoscaling.cluster.admission.routing import is_exempt
+from stowplan_autoscaling.cluster.admission.routing import PROFILE_LABEL, is_exempt
 from stowplan_autoscaling.supply.cluster_autoscaler.observation import Observation, OwnerKey
 from stowplan_autoscaling.supply.cluster_autoscaler.pods import SAFE_TO_EVICT, is_recreatable
 from stowplan_scheduler.config import EffectiveProfile, Extender
@@ -93,33 +93,35 @@ class PodProfiles:
         if key in self.profiles.frozen or pod.uid in self._observation.waiting:
             return self.profiles.frozen.get(key, name)
         owner = self._find_owner(*key) if reference.kind in OWNERS else None
+        written = name
         if owner is not None and owner.spec.template is not None:
-            name = owner.spec.template.spec.scheduler_name or DEFAULT_SCHEDULER_NAME
-        if name == DEFAULT_SCHEDULER_NAME and not is_exempt(pod.pod):
-            return self.profiles.routes.get(namespace, name)
+            written = owner.spec.template.spec.scheduler_name or DEFAULT_SCHEDULER_NAME
+        if written != DEFAULT_SCHEDULER_NAME:
+            return written
+        if PROFILE_LABEL in (self._observation.stores.namespace_labels(namespace) or {}) and not is_exempt(pod.pod):
+            return self.profiles.routes.get(namespace, DEFAULT_SCHEDULER_NAME)
+        # A webhook may have set the name, and would do so again.
         return name
 
-    def why_never_placed(self, pod: PodInfo) -> str:
-        """Return why its profile would place the pod on no node at all, or an empty string."""
+    def needs_no_node(self, pod: PodInfo) -> bool:
+        """Return whether no node would help a pod that a scheduler has found unschedulable."""
+        name = self.scheduler_of(pod)
+        rules = self.profiles.rules.get(name)
+        return rules is not None and (name in self.profiles.frozen.values() or self._lacks_members(pod, rules))
+
+    def why_kept(self, pod: PodInfo) -> str:
+        """Return why a running pod's replacement might stay Pending although it fits elsewhere, or an empty string."""
+        if not self.profiles.rules or pod.terminating or not is_recreatable(pod):
+            return ""
         name = self.scheduler_of(pod)
         rules = self.profiles.rules.get(name)
         if rules is None:
             return ""
         if not rules.binds:
             return f"no profile binds pods with schedulerName {name} now"
-        if rules.has_gangs and self._lacks_members(group_key(pod.pod)):
+        if self._lacks_members(pod, rules):
             return f"a gang of the scheduler {name} has fewer pods than its minMember"
-        return ""
-
-    def why_kept(self, pod: PodInfo) -> str:
-        """Return why a running pod's replacement might stay Pending although it fits elsewhere, or an empty string."""
-        if not self.profiles.rules or pod.terminating or not is_recreatable(pod):
-            return ""
-        if reason := self.why_never_placed(pod):
-            return reason
-        name = self.scheduler_of(pod)
-        rules = self.profiles.rules.get(name)
-        if rules is None or pod.pod.metadata.annotations.get(SAFE_TO_EVICT) == "true":
+        if pod.pod.metadata.annotations.get(SAFE_TO_EVICT) == "true":
             return ""
         if rules.has_unknown_filter or interested_in(pod.pod, rules.filtering_extenders):
             return (
@@ -128,10 +130,10 @@ class PodProfiles:
             )
         return ""
 
-    def _lacks_members(self, gang: str) -> bool:
-        observation = self._observation
+    def _lacks_members(self, pod: PodInfo, rules: ProfileRules) -> bool:
+        observation, gang = self._observation, group_key(pod.pod)
         group = observation.stores.of(PodGroup).get(gang)
-        if group is None:
+        if group is None or not rules.has_gangs:
             return False
         if self._gangs_counted_at != observation.version:
             pods = (seen.info.pod for seen in observation.pods.values() if seen.deleted is None)

@@ -59,7 +59,13 @@ class MemoryStore:
         """The resource version at which `_there` was so."""
         self._written: Stored | None = None
         self._budget = WriteBudget()
+        self._crowded_out: set[str] = set()
         self.memory: Memory = {}
+
+    @property
+    def served(self) -> set[str]:
+        """Return the schedulerNames that profiles have scheduled pods under, also those beyond the annotation's ten."""
+        return _scheduler_names(self.memory).union(self.deleted, self._crowded_out)
 
     @property
     def deleted(self) -> tuple[str, ...]:
@@ -79,9 +85,10 @@ class MemoryStore:
 
     async def save(self, memory: Memory) -> float:
         """Write it if it differs; 0, or the seconds that this has to wait. Raises ApiError."""
-        served = scheduler_names(memory)
-        known = dict.fromkeys([*self.deleted, *sorted(scheduler_names(self.memory))])
+        served = _scheduler_names(memory)
+        known = dict.fromkeys([*self.deleted, *sorted(_scheduler_names(self.memory))])
         deleted = tuple(name for name in known if name not in served)
+        self._crowded_out.update(deleted[:-_MOST_DELETED])
         stored = replace(encode_memory(memory), deleted=deleted[-_MOST_DELETED:])
         if self._written is None or stored.left_out != self._written.left_out:
             self._tell(stored.left_out)
@@ -156,7 +163,7 @@ class MemoryStore:
         return self._there != before
 
 
-def scheduler_names(memory: Memory) -> set[str]:
+def _scheduler_names(memory: Memory) -> set[str]:
     """Return the names under which profiles have scheduled pods, except the one that kube-scheduler takes back."""
     names = {text(entry.spec.get("schedulerName")) for entry in memory.values() if entry.active}
     return names - {"", DEFAULT_SCHEDULER_NAME}
