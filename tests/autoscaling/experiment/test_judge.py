@@ -21,10 +21,12 @@ DOWN = "downtime.shop/web"
 CLUSTER = {"affected": {"": set()}}
 
 
-def run(values, ended=1, **web):
+def run(values, ended=1, transition=None, **web):
     footprints = {WEB: Footprint(**{"cpu_requested": 10, "pods": 1, **web}), API: Footprint(), JOB: Footprint()}
     return SimpleNamespace(
-        values={"nodes.mean": 20, "nodesEnded": ended, "nodesStarted": ended, **values}, footprints=footprints
+        values={"nodes.mean": 20, "nodesEnded": ended, "nodesStarted": ended, **values},
+        footprints=footprints,
+        transition=transition,
     )
 
 
@@ -63,6 +65,15 @@ def kinds(before, after, changes=(), **more):
 def test_a_restart_is_a_price_unless_the_change_takes_protection_away(pods, restarts, changes, kind):
     before, after = run({DOWN: 0}, pods=pods[0]), run({DOWN: 60}, pods=pods[1], restart_seconds=restarts)
     assert kinds(before, after, changes) == [kind]
+
+
+@pytest.mark.parametrize(
+    ("evictions", "of_transition", "kind"), [(1, 1, "price"), (1, 0, "harm"), (4, 1, "harm"), (3, 3, "harm")]
+)
+def test_a_cut_to_one_replica_may_be_evicted_once_while_nodes_are_removed(evictions, of_transition, kind):
+    transition = SimpleNamespace(evictions={WEB: of_transition})
+    after = run({DOWN: 60}, transition=transition, restart_seconds=60, evictions=evictions)
+    assert kinds(run({DOWN: 0}, pods=2), after, {"exposed": {WEB}}) == [kind]
 
 
 def test_a_workload_that_needs_all_its_replicas_has_no_spare_one():
