@@ -180,7 +180,7 @@ def _active(profiles: list[Object], result: SnapshotResult) -> dict[str, str]:
                 gate = value.get("status", {}).get("gate")
                 if gate and gate.get("verdict") != "Passed":
                     result.notes.append(_NOT_PASSED.format(profile.name))
-            elif profile.spec.rollout.mode == "Paused" or profile.spec.rollout.shadow_of != profile.spec.scheduler_name:
+            else:
                 paused.add(profile.spec.scheduler_name)
         except ProfileError as error:
             result.notes.append(f"SchedulerProfile {value['metadata']['name']} is left out: {error}")

@@ -53,7 +53,7 @@ def finding(kind: str, spec: Mapping[str, Any]) -> str:
         ({}, ""),
         ({"min": 2}, ""),
         ({"capacityTypes": ["on-demand", "spot"]}, ""),
-        ({"machines": []}, "spec.machines: "),
+        ({"mode": "Kwok", "machines": []}, "spec.machines: "),
         ({"machines": [{"name": "x", "capacity": {"cpu": "2"}}]}, "spec.machines[0].capacity.memory: must be set"),
         ({"machines": [{"name": "x", "capacity": {"cpu": "0", "memory": "1Gi"}}]}, "spec.machines[0].capacity.cpu: "),
         ({"machines": POOL["machines"] * 2}, "spec.machines[1].name: "),

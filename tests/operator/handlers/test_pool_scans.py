@@ -34,7 +34,7 @@ def test_pools_are_scanned_again_although_nothing_changes(monkeypatch):
     settings = PoolSettings(scan_interval=10**6, kwok=True)
     scans = asyncio.Queue()
 
-    async def scan(controller, wanted, now, *, queued):
+    async def scan(controller, wanted, now, *, queued, profiles):
         scans.put_nowait(now)
         return settings.scan_interval
 

@@ -64,7 +64,7 @@ class Silent:
 
     connection: object = None
     memory: Mapping[str, Any] = {}
-    deleted = ()
+    deleted = served = ()
     has_ended = False
     failed = None
 

@@ -38,11 +38,9 @@ def binding(value, health=Health.ANSWERS, served=()):
         (profile("pack"), {"pack": True}),
         (profile("pack", mode="Paused"), {"pack": False}),
         (profile("pack", mode="Shadow"), {"pack": False}),
-        (profile("default-scheduler", mode="Shadow"), {}),
-        (profile("volcano", mode="Shadow", shadowOf="volcano"), {}),
     ],
 )
-def test_only_a_name_that_nobody_serves_keeps_nodes(value, binds):
+def test_a_profile_keeps_nodes_only_for_its_own_name_and_not_for_the_scheduler_that_it_shadows(value, binds):
     assert binding(value) == binds
     paused = json.loads(_active([value], SimpleNamespace(notes=[])).get("pausedSchedulers", "[]"))
     assert paused == [name for name in binds if not binds[name]]

@@ -47,7 +47,7 @@ def groups_over_zones(pools: Sequence[Pool], objects: Sequence[Manifest], demand
     for index, pool in wide:
         name = next((name for name, pod in picky if not problem_of(pod, pool)), None)
         if name is not None and pool.operation is not None and pool.operation.mode == "Scale":
-            yield f"{pool.origin}: {name} has zone constraints, but mode Scale cannot choose a zone: use a pool for each"
+            yield f"{pool.origin}: {name} has zone constraints, but mode Scale cannot choose a zone: split the pool"
         elif name is not None and pool.operation is None:
             yield (
                 f"spec.nodePools[{index}].zones: {name} has zone constraints, but the Cluster Autoscaler assumes "

@@ -25,7 +25,4 @@ def live_profiles(verdicts: Sequence[Verdict], reports: Sequence[WorkerReport], 
         elif running is not None and running.mode == Mode.ACTIVE:
             rules[name] = running.compiled.rules
             active[verdict.profile.name] = name
-        elif running is not None and running.mode == Mode.SHADOW and name == running.compiled.shadow_of:
-            # The name belongs to the other scheduler.
-            rules.pop(name, None)
     return LiveProfiles(rules, active)
