@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Mapping
+from collections.abc import Iterator, Mapping
 from dataclasses import dataclass, replace
 from hashlib import sha256
 from typing import TYPE_CHECKING, Any, Final, NamedTuple
@@ -14,6 +14,7 @@ from stowplan_autoscaling.loading.owners import at, put, template_of, with_templ
 from stowplan_autoscaling.loading.queries.placeholders import placeholders_of
 from stowplan_autoscaling.loading.schedulers.assigning import profile_names, scheduler_name
 from stowplan_autoscaling.loading.schedulers.routing import PROFILE_LABEL
+from stowplan_scheduler.config.plugin_args import NodeAffinityArgs
 from stowplan_scheduler.config.profiles import effective_profiles
 from stowplan_scheduler.defaulting import DEFAULT_SCHEDULER_NAME
 from stowplan_scheduler.profiles import plugin_traits
@@ -72,9 +73,11 @@ class SchedulingChange:
         present = _with_missing_profiles(self.before.scheduler, self.after.scheduler)
         old = _with_aliases(present, self.before.scheduler, {move.alias: move.old for move in moves})
         new = _with_aliases(present, self.after.scheduler, {move.alias: move.new for move in moves})
+        routes = self.before.routes
+        labels = tuple(sorted({*_affinity_labels(self.before), *_affinity_labels(self.after)}))
         return (
-            replace(self._variant("old profiles", old), released=released, routes=self.before.routes),
-            replace(self._variant("new profiles", new), released=released, routes=self.before.routes),
+            replace(self._variant("old profiles", old), released=released, routes=routes, affinity_labels=labels),
+            replace(self._variant("new profiles", new), released=released, routes=routes, affinity_labels=labels),
         )
 
     def _variant(self, purpose: str, scheduler: KubeSchedulerConfiguration) -> LoadedSimulation:
@@ -156,6 +159,17 @@ def used_profiles(loaded: LoadedSimulation) -> set[str]:
         if template := template_of(manifest):
             used.add(_profile_of(template, manifest.namespace, loaded))
     return used
+
+
+def _affinity_labels(loaded: LoadedSimulation) -> Iterator[str]:
+    """Yield the node labels that the addedAffinity of any profile names."""
+    for profile in effective_profiles(loaded.scheduler, plugin_traits(loaded.third_party)):
+        args = profile.args.get("NodeAffinity")
+        if isinstance(args, NodeAffinityArgs) and (affinity := args.added_affinity):
+            terms = [term.preference for term in affinity.preferred_during_scheduling_ignored_during_execution]
+            if required := affinity.required_during_scheduling_ignored_during_execution:
+                terms += required.node_selector_terms
+            yield from (expression.key for term in terms for expression in term.match_expressions)
 
 
 def _queue_sort(loaded: LoadedSimulation) -> tuple[str, object]:

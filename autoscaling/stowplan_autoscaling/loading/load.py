@@ -160,6 +160,8 @@ class LoadedSimulation:
     """The workloads whose new pods get the sidecars of a peer, because the change gives them that peer's settings."""
     released: Mapping[str, str] = field(default_factory=dict)
     """If this has workloads, a run rehearses their releases, in which they get these scheduler names."""
+    affinity_labels: tuple[str, ...] = ()
+    """The node labels by which that rehearsal counts pods, because a profile's addedAffinity names them."""
 
     @property
     def name(self) -> str:

@@ -15,14 +15,22 @@ Obstacle = Literal["", "quick", "too-many-pods", "stalled"]
 """Why the effect of a profile is not known."""
 
 LandingFigure = Literal[
-    "replicas-on-node", "replicas-in-zone", "free-gpu-nodes", "spot-share", "pool-share", "fullest-node", "most-free"
+    "replicas-on-node",
+    "replicas-in-zone",
+    "free-gpu-nodes",
+    "spot-share",
+    "pool-share",
+    "label-share",
+    "fullest-node",
+    "most-free",
 ]
 
 
 class Landing(ReportPart, frozen=True, kw_only=True):
     """A figure of where the pods land, as its mean without the profile and with it.
 
-    `subject` is a workload, a pool, "cpu" or "memory". Shares go from 0 to 1, and free room is in cores or bytes.
+    `subject` is a workload, a pool, a label, "cpu" or "memory".
+    Shares go from 0 to 1, and free room is in cores or bytes.
     """
 
     figure: LandingFigure
@@ -45,6 +53,8 @@ class NodeLoad(ReportPart, frozen=True, kw_only=True):
     released: int
     allocatable: dict[str, float]
     requested: dict[str, float]
+    labels: tuple[str, ...] = ()
+    """Those of its labels that a profile's addedAffinity names, as in "disk=ssd"."""
 
 
 class Reading(ReportPart, frozen=True, kw_only=True):

@@ -55,6 +55,7 @@ class ReleasedCluster(ReleaseRehearsal):
         """Start the cluster. It counts as settled once no node has come or gone for `quiet` seconds."""
         super().__init__(simulation, replicas)
         self._released, self._quiet, self._stop = simulation.released, int(quiet * SECOND), stop
+        self._affinity_labels = simulation.affinity_labels
         self.stalls: list[StalledError] = []
 
     def release_all(self, number: int, progress: Callable[[float], None], pending: Collection[str] = ()) -> None:
@@ -163,6 +164,7 @@ class ReleasedCluster(ReleaseRehearsal):
                 name=name,
                 pool=group_of(labels) or next((labels[key] for key in POOL_LABELS if key in labels), ""),
                 is_spot=offering_of(labels).capacity_type == SPOT,
+                labels=tuple(f"{key}={labels[key]}" for key in self._affinity_labels if key in labels),
                 released=released[name],
                 allocatable={"cpu": size.milli_cpu / 1000, "memory": size.memory, "gpu": gpus_in(size.scalar or {})},
                 requested={

@@ -52,7 +52,11 @@ def compare_landings(before: Sequence[Reading], after: Sequence[Reading]) -> lis
     if not any(node.released for node in sides.nodes):
         return []
     counts = sorted(_counts(sides), key=lambda row: -abs(row.landing.rise))
-    return [*counts, *_shares(sides), *_room(sides, "memory"), *_room(sides, "cpu")]
+    shares = list(_shares(sides))
+    # The label may be that of a pool, or of spot nodes.
+    told = {(row.landing.before, row.landing.after) for row in shares}
+    of_label = [row for row in _label_shares(sides) if (row.landing.before, row.landing.after) not in told]
+    return [*counts, *of_label, *shares, *_room(sides, "memory"), *_room(sides, "cpu")]
 
 
 def _counts(sides: _Sides) -> Iterator[Compared]:
@@ -76,7 +80,8 @@ def _replicas(sides: _Sides, figure: LandingFigure, most: Callable[[Reading], Ma
     for name in names:
         old, new = (fmean(most(reading)[name] for reading in side) for side in (sides.before, sides.after))
         workloads.append(replace(total.landing, subject=name, before=rounded(old), after=rounded(new)))
-    yield Compared(max(workloads, key=lambda workload: workload.rise * total.landing.rise), total.is_clear)
+    furthest = max if total.landing.rise >= 0 else min
+    yield Compared(furthest(workloads, key=lambda workload: workload.rise), total.is_clear)
 
 
 def _shares(sides: _Sides) -> Iterator[Compared]:
@@ -90,6 +95,17 @@ def _shares(sides: _Sides) -> Iterator[Compared]:
         yield max(rows, key=lambda row: row.landing.rise)
     elif len(pools) > 2:
         yield from sorted(rows, key=lambda row: (not row.is_clear, -abs(row.landing.rise)))[:_MOST_POOLS]
+
+
+def _label_shares(sides: _Sides) -> Iterator[Compared]:
+    """Yield the label of an addedAffinity whose share of the pods changes most."""
+    labels = sorted({label for node in sides.nodes if node.released for label in node.labels})
+    if rows := [sides.compare("label-share", partial(_label_share, label), _LEAST_SHARE, label) for label in labels]:
+        yield max(rows, key=lambda row: (row.is_clear, round(abs(row.landing.rise), 3), row.landing.rise))
+
+
+def _label_share(label: str, reading: Reading) -> float:
+    return _share_of_pods(reading, lambda node: label in node.labels)
 
 
 def _spot_share(reading: Reading) -> float:

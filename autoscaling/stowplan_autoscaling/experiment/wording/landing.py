@@ -25,6 +25,7 @@ _WORDS: Final[dict[LandingFigure, _Words]] = {
     "free-gpu-nodes": _Words("Nodes with all GPUs free", "the number of nodes with all GPUs free"),
     "spot-share": _Words("Share of pods on spot nodes", "the share of pods on spot nodes"),
     "pool-share": _Words("Share of pods in pool {}", "the share of pods in pool {}"),
+    "label-share": _Words("Share of pods on {}", "the share of pods on nodes with {}"),
     "fullest-node": _Words("Fullest node, by {} requests", "the {} requests of the fullest node"),
     "most-free": _Words("Most free {} on one node", "the most free {} on one node"),
 }
@@ -76,7 +77,7 @@ def _subject(row: Landing) -> str:
 
 
 def _amount(row: Landing, value: float) -> str:
-    if row.figure in {"spot-share", "pool-share", "fullest-node"}:
+    if row.figure in {"spot-share", "pool-share", "label-share", "fullest-node"}:
         return f"{value:.0%}"
     if row.figure == "most-free":
         return f"{value:.1f} cores" if row.subject == "cpu" else f"{value / _GIB:.1f} GiB"

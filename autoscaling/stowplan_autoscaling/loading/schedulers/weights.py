@@ -25,7 +25,7 @@ class WeakPacking(NamedTuple):
 def weak_packing(profile: EffectiveProfile) -> WeakPacking | None:
     """Return what outweighs a profile's packing, or None if nothing does or it does not pack."""
     strategy = strategy_of(profile)
-    if not _packs(strategy):
+    if not _prefers_full_nodes(strategy):
         return None
     weight, rivals = profile.score_weights["NodeResourcesFit"], _spreading_weights(profile)
     if weight >= sum(rivals.values()):
@@ -37,7 +37,7 @@ def weak_packing(profile: EffectiveProfile) -> WeakPacking | None:
     return WeakPacking(f"{reason}, so replicas still spread", cure)
 
 
-def _packs(strategy: ScoringStrategy) -> bool:
+def _prefers_full_nodes(strategy: ScoringStrategy) -> bool:
     ratio = strategy.requested_to_capacity_ratio
     if strategy.type == "RequestedToCapacityRatio" and ratio is not None and ratio.shape:
         return ratio.shape[-1].score > ratio.shape[0].score
