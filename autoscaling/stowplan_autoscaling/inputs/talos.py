@@ -6,7 +6,7 @@ The formats are those of siderolabs/talos: pkg/machinery/config/types/v1alpha1 a
 from __future__ import annotations
 
 import re
-from collections.abc import Sequence
+from collections.abc import Iterator, Sequence
 from dataclasses import dataclass, field
 from typing import Any, Final
 
@@ -24,15 +24,13 @@ NO_CONFIGURATION: Final = "is a Talos configuration without cluster.scheduler.co
 _VERSION: Final = "v1alpha1"
 _TOP_FIELDS: Final = frozenset({"version", "debug", "persist", "machine", "cluster", "sops"})
 _CONFIG: Final = "cluster.scheduler.config"
-_CAPACITY_FIELDS: Final = (
-    "machine.kubelet.extraArgs",
-    "machine.kubelet.extraConfig",
-    "machine.nodeLabels",
-    "machine.nodeTaints",
-    "cluster.allowSchedulingOnControlPlanes",
-    "cluster.scheduler.extraArgs",
+_HARMLESS: Final = re.compile(
+    r"apiVersion|kind|version|debug|persist|sops|((machine|cluster)\.\w+\.)?(image|certSANs|ca)"
+    r"|machine\.(type|token|ca|acceptedCAs|certSANs|install|time|logging|registries)"
+    r"|cluster\.(id|secret|token|ca|acceptedCAs|aggregatorCA|serviceAccount|\w+EncryptionSecret)"
 )
-_CAPACITY_KINDS: Final = ("KubeletConfig", "KubeNodeConfig")
+"""These fields, such as keys and versions, do not bear on capacity."""
+_KINDS_OF_KEYS: Final = ("CAConfig", "ServiceAccountConfig", "EncryptionConfig")
 
 
 @dataclass(slots=True, repr=False)
@@ -41,8 +39,8 @@ class TalosFile:
 
     objects: list[dict[str, Any]] = field(default_factory=list)
     """Its KubeSchedulerConfiguration, and any Kubernetes objects beside the Talos documents."""
-    node_settings: list[Any] = field(default_factory=list)
-    """The settings that bear on capacity, and are not simulated. They may be compared, but never shown."""
+    other_settings: list[tuple[str, Any]] = field(default_factory=list)
+    """The settings that may bear on capacity, and are not simulated. They may be compared, but never shown."""
     default: dict[str, Any] | None = None
     """The configuration that a control plane runs unless this file or a patch has one. A worker or patch has none."""
 
@@ -57,17 +55,25 @@ def read_talos(documents: Sequence[Any], source: str) -> TalosFile | None:
         kind = _at(document, "kind")
         if kind and not _is_talos(document):
             found.objects.append(document)
-        elif kind == "KubeSchedulerConfig":
-            configs.append(("config", document.get("config")))
-        elif kind in _CAPACITY_KINDS:
-            found.node_settings.append({name: value for name, value in document.items() if name != "image"})
-        else:
-            configs.append((_CONFIG, _at(document, _CONFIG)))
-            found.node_settings += [(path, value) for path in _CAPACITY_FIELDS if (value := _at(document, path))]
+        elif not str(kind).endswith(_KINDS_OF_KEYS):
+            place = "config" if kind == "KubeSchedulerConfig" else _CONFIG
+            configs.append((place, _at(document, place)))
+            found.other_settings += _settings(document, place)
     found.objects += [_configuration(config, source, path) for path, config in configs if config]
     if any(_at(document, "machine.type") in ("controlplane", "init") for document in documents):
         found.default = with_default_profile({})
     return found
+
+
+def _settings(value: Any, config_path: str, path: str = "") -> Iterator[tuple[str, Any]]:
+    """Yield the paths and values of a document, without the harmless ones and the scheduler's configuration."""
+    if value is None or path == config_path or _HARMLESS.fullmatch(path):
+        return
+    if not isinstance(value, dict):
+        yield path, value
+        return
+    for name in sorted(value):
+        yield from _settings(value[name], config_path, f"{path}.{name}" if path else name)
 
 
 def _configuration(config: Any, source: str, path: str) -> dict[str, Any]:

@@ -60,6 +60,7 @@ class Showing:
     sets: Sequence[str] = ()
     files: Sequence[str] = ()
     """The manifests and patches that the user would apply."""
+    has_talos: bool = False
     undo: str = ""
     """The folder that rolls those back."""
     has_patches: bool = False
@@ -224,6 +225,9 @@ class _Terminal(Listener):
     def wrote_undo(self, folder: str) -> None:
         self.showing = replace(self.showing, undo=folder)
         self._say_once(f"wrote the undo to {folder}")
+
+    def read_talos(self) -> None:
+        self.showing = replace(self.showing, has_talos=True)
 
     def needs_scheduler_name(self, arguments: Sequence[str]) -> None:
         command = shlex.join(["stowplan", "plan", *_plan_options(self.showing), *arguments])
@@ -430,7 +434,7 @@ def _asked(showing: Showing, root: str) -> Asked:
     from stowplan_autoscaling.experiment.wording.repeating import Asked, GivenChange
 
     change = None if showing.change_files is None else GivenChange(showing.change_files, showing.sets)
-    asked = Asked(_plan_options(showing), change, showing.files, showing.undo)
+    asked = Asked(_plan_options(showing), change, showing.files, showing.undo, has_talos=showing.has_talos)
     if commands := showing.commands:
         asked = replace(
             asked, drill_options=commands.source_options("drill"), tune_options=commands.source_options("tune")

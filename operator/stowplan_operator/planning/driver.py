@@ -191,6 +191,8 @@ class _Driver:
             proposed.record_predictions(report, results)
             if folder := proposed.write_undo(report, results):
                 self._listener.wrote_undo(folder)
+        if proposed.has_talos:
+            self._listener.read_talos()
         if proposed.route_arguments:
             self._listener.needs_scheduler_name(proposed.route_arguments)
 

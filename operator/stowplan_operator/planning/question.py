@@ -123,6 +123,9 @@ class Listener:
     def wrote_undo(self, folder: str) -> None:
         """Take the folder with the undo of the proposal's manifests."""
 
+    def read_talos(self) -> None:
+        """Learn that the proposal has a Talos file, of which only a part was planned."""
+
     def needs_scheduler_name(self, arguments: Sequence[str]) -> None:
         """Take the arguments that plan the change with schedulerName, since the cluster cannot route by a label."""
 

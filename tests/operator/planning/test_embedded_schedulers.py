@@ -5,14 +5,16 @@ import json
 import pytest
 import yaml
 
+from stowplan_autoscaling.inputs.errors import InputError
 from stowplan_autoscaling.inputs.scheduler_files import configuration_text
 from stowplan_autoscaling.inputs.talos import read_talos
 from stowplan_autoscaling.loading.schedulers.running import running_schedulers
 from stowplan_operator.planning import Inputs
 from stowplan_operator.planning.proposal.manifest_files import read_side
-from stowplan_operator.planning.proposal.scheduler_baseline import read_scheduler_config
+from stowplan_operator.planning.proposal.scheduler_baseline import read_scheduler_config, second_schedulers
 from stowplan_operator.resources.profile_files import read_documents
 from support.commands import invoke
+from support.eks_dump import workload
 from support.landing_clusters import configuration, default_spread
 from support.priced_clusters import plan
 
@@ -50,6 +52,11 @@ def test_every_reader_gets_the_configuration_and_nothing_else(tmp_path, form):
     assert [document.value for document in read_documents(text, path)] == [SPREAD]
 
 
+def test_a_machine_without_a_scheduler_is_no_reset_to_the_default(tmp_path):
+    with pytest.raises(InputError, match="is a Talos configuration without"):
+        read_side([saved(tmp_path / "talos.yaml", machine())], is_compared=False)
+
+
 def test_a_folder_of_machines_has_one_scheduler(tmp_path):
     for name, config in (("first", CONFIG), ("second", CONFIG), ("unpatched", None)):
         saved(tmp_path / f"{name}.yaml", machine(config))
@@ -80,6 +87,8 @@ def test_an_error_names_the_field_and_quotes_nothing(tmp_path, document):
     ("old", "new", "expected"),
     [
         (machine(), machine(CONFIG, token=f"{KEY}-2"), "from 4 to 2"),
+        (machine(), machine(CONFIG), "with talosctl"),
+        (machine(pods=[{"replicas": 1}]), machine(pods=[{"replicas": 500}]), "Not evaluated"),
         (machine(CONFIG), machine(), "from 2 to 4"),
         (machine(CONFIG), machine(CONFIG, token=f"{KEY}-2"), "No harm found"),
         (machine(CONFIG), machine(CONFIG, nodeTaints={KEY: "true:NoSchedule"}), "Not evaluated"),
@@ -91,15 +100,19 @@ def test_a_pull_request_of_talos_files_prints_and_stores_no_key(tmp_path, old, n
     text = plan(tmp_path, default_spread()[0], "--details", "--base", tmp_path / "old", "-f", tmp_path / "new")
     assert expected in text
     assert KEY not in text
+    assert "sum-" not in text + (tmp_path / "out/comparison.json").read_text()
     assert not [path for path in tmp_path.glob("out/**/*") if path.is_file() and KEY.encode() in path.read_bytes()]
 
 
 @pytest.mark.parametrize("has_own_default", [False, True])
 def test_the_scheduler_of_a_chart_runs_beside_the_default_one(tmp_path, has_own_default):
     data = {"config.yaml": yaml.safe_dump(configuration(schedulerName="packer"))}
-    chart = {"apiVersion": "v1", "kind": "ConfigMap", "metadata": {"name": "packer"}, "data": data}
+    chart = {"apiVersion": "v1", "kind": "ConfigMap", "metadata": {"name": "packer", "namespace": "shop"}, "data": data}
+    assert not second_schedulers([chart], [])
+    scheduler = workload("Deployment", "packer", 1, volumes=[{"name": "config", "configMap": {"name": "packer"}}])
     default = saved(tmp_path / "default.yaml", SPREAD) if has_own_default else None
-    cluster = Inputs(snapshot=saved(tmp_path / "chart.yaml", chart), scheduler_config=default).connect().read_cluster()
+    snapshot = saved(tmp_path / "chart.yaml", chart, scheduler)
+    cluster = Inputs(snapshot=snapshot, scheduler_config=default).connect().read_cluster()
     profiles = running_schedulers(cluster.objects, {}).profiles
     assert profiles.pop("packer") == {"schedulerName": "packer"}
     assert list(profiles.values()) == (SPREAD["profiles"] if has_own_default else [])

@@ -104,3 +104,22 @@ def test_a_gke_cluster_that_packs_already_gets_no_file_to_apply(tmp_path, scorin
     for pod in cluster.of("Pod"):
         pod["spec"]["schedulerName"] = "gke.io/optimize-utilization-scheduler"
     assert step in plan(tmp_path, cluster, "-q", f"--set=scheduler/default:scoring={scoring}").partition("Next:")[2]
+
+
+def test_a_preference_for_a_label_shows_the_share_of_its_nodes(tmp_path):
+    cluster = Cluster(4)
+    for number, node in enumerate(cluster.of("Node")):
+        node["metadata"]["labels"]["disk"] = "ssd" if number < 2 else "hdd"
+        cluster.deployment(f"app-{number}", 1, cpu="100m")
+    term = {"weight": 100, "preference": {"matchExpressions": [{"key": "disk", "operator": "In", "values": ["ssd"]}]}}
+    change = with_args("NodeAffinity", addedAffinity={"preferredDuringSchedulingIgnoredDuringExecution": [term]})
+    assert "the share of pods on nodes with disk=ssd would go from" in ask(tmp_path, cluster, change)
+
+
+def test_the_rest_of_a_mixed_change_keeps_its_step_on_a_managed_cluster(tmp_path):
+    cluster, change = packed_gpus()
+    for node in cluster.of("Node"):
+        node["metadata"]["labels"][EKS] = "main"
+    step = ask(tmp_path, cluster, change, "--set=deploy/model-0:replicas=2").partition("Next:")[2]
+    assert "--to eks" in step
+    assert "Then apply the rest of" in step

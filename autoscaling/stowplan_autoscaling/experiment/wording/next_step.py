@@ -215,14 +215,19 @@ def _note_of(subject: Subject, code: str) -> Note | None:
     return next((note for note in own if note.code == code), None)
 
 
-def _on_managed_cluster(subject: Subject, managed: Note, diff: Sequence[ObjectChange], asked: Asked) -> str:
-    """Return the step for a change of the default scheduler, whose file the cluster's provider does not take."""
-    facts = list(managed.clauses)
-    if any(change.kind not in _SCHEDULER_KINDS for change in diff):
-        facts.append("apply the rest of the change as usual")
+def _scheduler_step(subject: Subject, asked: Asked) -> str:
+    """Return the step for a scheduler whose file cannot be applied as it is, or "" if it can."""
+    if asked.has_talos:
+        return "apply the scheduler's part of the Talos file with talosctl"
+    managed = _note_of(subject, "managed-scheduler")
+    if managed is None:
+        return ""
+    step = f"{managed.remedy}. {sentence(*managed.clauses)}".removesuffix(".")
     if patches := asked.patches.get(subject.candidate.name):
-        facts.append(f"the planned files are in {patches.folder}")
-    return f"{_condition(subject)}{managed.remedy}. {sentence(*facts)}".removesuffix(".")
+        return f"{step}. The planned files are in {patches.folder}"
+    if len(asked.files) == 1 and asked.files[0].endswith((".yaml", ".yml", ".json")):
+        return step.replace("FILE", shlex.quote(asked.files[0]))
+    return step
 
 
 def _how_to_reach_profile(subject: Subject) -> str:
@@ -255,11 +260,21 @@ def _condition(subject: Subject) -> str:
 
 
 def _how_to_apply(subject: Subject, diff: Sequence[ObjectChange], asked: Asked, *, is_alone: bool) -> tuple[str, str]:
+    rest = [change for change in diff if change.kind not in _SCHEDULER_KINDS]
+    of_scheduler = _scheduler_step(subject, asked) if len(rest) < len(diff) else ""
+    if not of_scheduler:
+        return _apply_files(f"{_condition(subject)}apply", subject, diff, asked, is_alone=is_alone)
+    step = f"{_condition(subject)}{of_scheduler}"
+    if not rest:
+        return step, ""
+    return _apply_files(f"{step}. Then apply the rest of", subject, rest, asked, is_alone=is_alone)
+
+
+def _apply_files(
+    start: str, subject: Subject, diff: Sequence[ObjectChange], asked: Asked, *, is_alone: bool
+) -> tuple[str, str]:
     report, name = subject.report, subject.candidate.name
     patches = asked.patches.get(name)
-    if managed := _note_of(subject, "managed-scheduler"):
-        return _on_managed_cluster(subject, managed, diff, asked), ""
-    start = f"{_condition(subject)}apply"
     if parts.has_manifests_alone(report):
         edit = f"the patches in {patches.folder}" if patches and not asked.files else "the change"
         return f"{start} {edit} to your manifests. If they already run in a cluster, plan it there first", ""

@@ -52,6 +52,8 @@ class Asked:
     """These name the same cluster for `drill`, if `options` do not."""
     tune_options: Sequence[str] | None = None
     """These name the same cluster for `tune`, which reads more history."""
+    has_talos: bool = False
+    """Whether one of the `files` is a Talos configuration."""
 
     def command(self, *words: str) -> str:
         """Return a command with the same cluster and the same change, or "" if none can repeat the change."""

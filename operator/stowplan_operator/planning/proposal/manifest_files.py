@@ -56,6 +56,7 @@ class Side:
     others: list[Object] = field(default_factory=list)
     skipped: list[str] = field(default_factory=list)
     flaws: dict[Identity, tuple[int, bytes, str]] = field(default_factory=dict)
+    has_talos: bool = False
 
     def refuse_patches(self) -> None:
         """Raise InputError for the first partial manifest."""
@@ -116,7 +117,7 @@ def read_side(paths: Sequence[str], *, is_compared: bool, texts: Mapping[str, st
         _check_depth(objects, source)
         side.skipped += skipped
         side.files[source] = [_named(each) for each in objects]
-    _add_talos(of_talos, side)
+    _add_talos(of_talos, side, is_compared=is_compared)
     if of_talos and not is_compared and not any(side.files.values()):
         raise InputError(next(iter(of_talos)), "", "", NO_CONFIGURATION)
     return side
@@ -135,7 +136,7 @@ def _talos_file(path: str, piped: bytes | None, source: str) -> TalosFile | None
     return read_talos([value for _, value in documents], source)
 
 
-def _add_talos(files: Mapping[str, TalosFile], side: Side) -> None:
+def _add_talos(files: Mapping[str, TalosFile], side: Side, *, is_compared: bool) -> None:
     """Add the scheduler of Talos files once, although each node of the control plane may have a file with it."""
     if not files:
         return
@@ -147,14 +148,16 @@ def _add_talos(files: Mapping[str, TalosFile], side: Side) -> None:
             json.dumps({"apiVersion": "v1", "kind": "List", "items": new}).encode(), source
         )
     defaults = [(source, talos.default) for source, talos in files.items() if talos.default]
-    if defaults and all(value["kind"] != CONFIGURATION_KIND for value in known):
+    # Without a base, a missing configuration is no removal: the patch that has it may be elsewhere.
+    if is_compared and defaults and all(value["kind"] != CONFIGURATION_KIND for value in known):
         source, default = defaults[0]
         side.files[source].append(default)
-    side.skipped.append("only the scheduler's part of a Talos configuration is planned")
-    if settings := [setting for talos in files.values() for setting in talos.node_settings]:
-        checksum = _checksum(json.dumps(settings, sort_keys=True).encode())
-        remedy = "try Talos' settings of kubelets, labels and taints on one node, and plan the scheduler's alone"
-        side.others.append(_file(f"with Talos' settings of nodes ({checksum})", b"") | {"remedy": remedy})
+    side.has_talos = True
+    if settings := [setting for talos in files.values() for setting in talos.other_settings]:
+        # A diff withholds the values of a file, so not even this checksum is shown.
+        values = {"all": f"sum-{_checksum(json.dumps(settings, sort_keys=True).encode())}"}
+        remedy = "try the other Talos settings on a test cluster, and plan the scheduler's alone"
+        side.others.append(_file("with other Talos settings", b"") | {"values": values, "remedy": remedy})
 
 
 def _read_piped(data: bytes, source: str) -> list[Object]:

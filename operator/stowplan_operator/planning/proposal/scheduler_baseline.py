@@ -12,8 +12,10 @@ from stowplan_autoscaling.inputs import config_maps
 from stowplan_autoscaling.inputs.errors import InputError
 from stowplan_autoscaling.inputs.formats.json_reader import plain_documents
 from stowplan_autoscaling.inputs.formats.sources import STDIN, Progress, open_source
+from stowplan_autoscaling.inputs.keys import Key
 from stowplan_autoscaling.inputs.leaves import Object
 from stowplan_autoscaling.inputs.scheduler_files import profiles_by_name, without_talos
+from stowplan_autoscaling.loading.owners import at, entries, template_in
 from stowplan_autoscaling.loading.schedulers.routing import Routing, profile_label
 from stowplan_autoscaling.loading.schedulers.running import (
     RunningSchedulers,
@@ -69,16 +71,12 @@ def with_scheduler_config(objects: Sequence[Object], document: SchedulerDocument
 
 
 def second_schedulers(objects: Sequence[Object], warnings: list[str]) -> dict[str, Object]:
-    """Return the profiles in the ConfigMaps among unredacted objects, as a chart brings them for its own scheduler."""
-    holders = {
-        str(key_of(value)): [value]
-        for value in objects
-        if value["kind"] == "ConfigMap"
-        and key_of(value).name != config_maps.SNAPSHOT
-        and CONFIGURATION_KIND in str(value.get("data"))
-    }
-    if not holders:
+    """Return the profiles in the mounted ConfigMaps among unredacted objects, such as those of a chart."""
+    maps = [value for value in objects if value["kind"] == "ConfigMap" and CONFIGURATION_KIND in str(value.get("data"))]
+    if not maps:
         return {}
+    mounted = {key for value in objects for key in _mounted_maps(value)}
+    holders = {str(key_of(value)): [value] for value in maps if key_of(value) in mounted}
     profiles: dict[str, Object] = {}
     for document in _active_documents(holders, load_third_party(), warnings):
         if names := sorted(document.profiles.keys() - {DEFAULT_SCHEDULER_NAME}):
@@ -86,6 +84,15 @@ def second_schedulers(objects: Sequence[Object], warnings: list[str]) -> dict[st
             profiles |= {name: stored[name] for name in names}
             warnings.append(f"the cluster is assumed to run {some_of(names)} as in {document.source}")
     return profiles
+
+
+def _mounted_maps(workload: Object) -> Iterator[Key]:
+    if at(workload, "spec").get("replicas") == 0:
+        return
+    for volume in entries(at(template_in(workload), "spec"), "volumes"):
+        for source in (volume, *entries(at(volume, "projected"), "sources")):
+            if name := at(source, "configMap").get("name"):
+                yield Key("ConfigMap", key_of(workload).namespace, str(name))
 
 
 def with_second_schedulers(objects: Sequence[Object], profiles: Mapping[str, Object]) -> list[Object]:
