@@ -21,10 +21,10 @@ from stowplan_autoscaling.supply.cluster_autoscaler.decisions import (
 )
 from stowplan_autoscaling.supply.cluster_autoscaler.node_groups import InstanceError
 from stowplan_autoscaling.supply.cluster_autoscaler.scale_down.eligibility import SCALE_DOWN_DISABLED_KEY
-from stowplan_autoscaling.supply.cluster_autoscaler.similar_groups import balance
 from stowplan_autoscaling.supply.cluster_autoscaler.taints import DELETION_CANDIDATE
 from stowplan_autoscaling.supply.own_pools.drains import is_protected
 from stowplan_autoscaling.supply.own_pools.groups import pool_of
+from stowplan_autoscaling.supply.own_pools.parts import spread
 from stowplan_operator.api.call import Caller
 from stowplan_operator.api.errors import ApiError
 from stowplan_scheduler.objects import Node
@@ -250,7 +250,7 @@ def _order_for_minimum(engine: Engine, pool: RunningPool, now: int) -> list[str]
     if not pool.state.may_grow or any(state.backoff.status(group.id, now) for group in groups):
         return []
     order: list[str] = []
-    for share in balance(table, groups, min(pool.definition.spec.min - pool.inventory.size, pool.state.room)):
+    for share in spread(table, groups, min(pool.definition.spec.min - pool.inventory.size, pool.state.room)):
         state.register_scale_up(share.group, share.increase, now)
         order += [share.group.id] * share.increase
     return order

@@ -70,6 +70,7 @@ class PoolController:
         self._engines: dict[bool, Engine] = {}
         self._behind: set[bool] = set()
         """Engines that have not had the view's last changes. After a failed scan they never will, and are replaced."""
+        self._node_traits: object = None
         self._backlog = Backlog()
         self._actor = Actor(client, view, self._pools, emit)
         self.reports: dict[str, PoolReport] = {}
@@ -89,8 +90,7 @@ class PoolController:
         for acts in self._behind:
             self._engines.pop(acts, None)
         deltas, self._behind = self._view.apply(), set(self._engines)
-        if any(kind == "Node" for kind, _, _ in deltas):
-            self._follow_nodes(wanted)
+        self._follow_nodes(wanted)
         await self._read()
         await self._actor.clean_up(now)
         figures: dict[str, Figures] = {}
@@ -151,6 +151,10 @@ class PoolController:
 
     def _follow_nodes(self, wanted: Sequence[PoolObject]) -> None:
         """Define a pool that does not act again when the types or zones of its nodes change."""
+        traits = [(node.metadata.labels, node.status.allocatable) for node in self._view.nodes.values()]
+        if traits == self._node_traits:
+            return
+        self._node_traits = traits
         for found in wanted:
             pool = self._pools[found.name]
             if pool.provider is not None or pool.node_kinds == self._node_kinds(pool):

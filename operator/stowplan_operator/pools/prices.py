@@ -26,6 +26,7 @@ class NodePrices:
         self._types = types
         self._is_all_spot = spec.capacity_types == (SPOT,)
         self._known: dict[NodeKind, float] = {}
+        self._by_node: dict[str, tuple[Node, float]] = {}
         self._stated = [machine for machine in spec.machines if machine.price is not None]
         self.estimated: set[str] = set()
         """The instance types for which a price was estimated."""
@@ -35,17 +36,23 @@ class NodePrices:
         """Return whether estimates follow the spec's prices. Otherwise they are in USD."""
         return bool(self._stated)
 
-    def total(self, nodes: Sequence[Node], groups: PoolGroups) -> float:
-        """Return the price of the nodes, each by its own type and capacity type."""
-        total = 0.0
+    def by_node(self, nodes: Sequence[Node], groups: PoolGroups) -> dict[str, float]:
+        """Return the price of each of the pool's nodes, by its own type and capacity type."""
+        before, self._by_node = self._by_node, {}
         for node in nodes:
-            kind = kind_of(node)
-            if kind not in self._known:
-                listed = groups.listed_type(node)
-                name = kind.instance_type if listed is None else listed.name
-                self._known[kind] = self.of(name, kind.zone, SPOT if self._is_all_spot else kind.capacity_type, node)
-            total += self._known[kind]
-        return total
+            held = before.get(node.metadata.name)
+            if held is None or held[0] is not node:
+                held = (node, self._of_node(node, groups))
+            self._by_node[node.metadata.name] = held
+        return {name: price for name, (_, price) in self._by_node.items()}
+
+    def _of_node(self, node: Node, groups: PoolGroups) -> float:
+        kind = kind_of(node)
+        if kind not in self._known:
+            listed = groups.listed_type(node)
+            name = kind.instance_type if listed is None else listed.name
+            self._known[kind] = self.of(name, kind.zone, SPOT if self._is_all_spot else kind.capacity_type, node)
+        return self._known[kind]
 
     def of(self, name: str, zone: str, capacity_type: str, node: Node | None = None) -> float:
         """Return the price of an instance type. `node` gives the size of a type that the pool does not list."""

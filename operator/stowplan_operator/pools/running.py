@@ -131,6 +131,7 @@ class RunningPool:
         ready = sum(is_ready(node) and node.metadata.name not in leaving for node in nodes)
         purchases = self.state.groups.purchases
         prices = [offer.price for group, (_, offer) in purchases.items() for _ in range(added.get(group, 0))]
+        costs = definition.prices.by_node(nodes, self.state.groups)
         figures = Figures(
             ready=ready,
             starting=sum(not each.leaving for each in inventory.members) - ready - len(self.drains),
@@ -138,7 +139,7 @@ class RunningPool:
             desired=inventory.size + len(prices),
             most=inventory.size + room,
             pending=pending,
-            cost=definition.prices.total(nodes, self.state.groups),
+            cost=sum(costs.values()),
         )
         if definition.acts:
             return replace(figures, starting=max(0, figures.starting))
@@ -150,5 +151,5 @@ class RunningPool:
             desired=inventory.size + len(prices) - len(gone),
             add=len(prices),
             remove=tuple(sorted(node.metadata.name for node in gone)),
-            savings=definition.prices.total(gone, self.state.groups) - sum(prices),
+            savings=sum(costs[node.metadata.name] for node in gone) - sum(prices),
         )

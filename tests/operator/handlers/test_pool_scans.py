@@ -16,7 +16,7 @@ class QuietWatches:
 
     synced = True
 
-    def __init__(self, client, view, kinds):
+    def __init__(self, client, view, kinds, dispensable):
         pass
 
     def problems(self):

@@ -11,6 +11,7 @@ import pytest
 from stowplan_operator.api.call import Call, Reply
 from stowplan_operator.api.kinds import WATCHED
 from stowplan_operator.api.store import Change
+from stowplan_operator.pools.view import DISPENSABLE
 from stowplan_operator.worker.informers import Informers
 from stowplan_scheduler.objects import Namespace, Node, ObjectMeta, Pod
 
@@ -141,6 +142,21 @@ def test_device_kinds_that_are_refused_are_not_waited_for(
     assert made.synced
     assert told == [reason]
     assert made.ages() == {}
+
+
+def test_pools_do_not_wait_for_the_kinds_that_an_older_role_forbids():
+    told = []
+    kinds = [resource for resource in WATCHED if resource.kind in DISPENSABLE]
+    made = Informers(OldCluster(403), Sink(), kinds=kinds, dispensable=DISPENSABLE, on_devices=told.append)
+
+    async def run():
+        task = asyncio.create_task(made.run())
+        for _ in range(20):
+            await asyncio.sleep(0)
+        task.cancel()
+
+    asyncio.run(run())
+    assert (len(kinds), made.synced, made.problems(), told) == (2, True, {}, [""])
 
 
 class Reflected:

@@ -17,7 +17,16 @@ from stowplan_scheduler.names import ZONE_LABEL
 from stowplan_scheduler.objects import Node, Taint
 
 from .groups import PoolGroups, Purchase
-from .peers import commonest, in_zone, is_staying, of_another_type, usual_node, with_capacity_type, with_labels
+from .peers import (
+    commonest,
+    in_zone,
+    is_same_peer,
+    is_staying,
+    of_another_type,
+    usual_node,
+    with_capacity_type,
+    with_labels,
+)
 
 REMEMBERED_FOR: Final = 3 * HOUR
 _SAMPLE: Final = 5
@@ -57,12 +66,14 @@ class NodeModels:
     def update(self, members: Sequence[ObservedNode], now: int) -> bool:
         """Take in the pool's nodes, and return whether a model has changed."""
         mode = self._groups.operation.mode
-        if mode == "Kwok" or (members == self._members and all(now < end for _, end in self._removed)):
+        before, self._members = self._members, members
+        is_same = len(before) == len(members) and all(map(is_same_peer, before, members))
+        if mode == "Kwok" or (is_same and all(now < end for _, end in self._removed)):
             return False
         present = {seen.node.metadata.name: seen for seen in members if is_staying(seen)}
         if mode == "Scale":
             self._remember_removed(present, now)
-        self._members, self._present = members, present
+        self._present = present
         observed = [*present.values(), *(seen for seen, _ in self._removed)]
         # The newest node says most about the next one, so it decides a tie.
         peers = [seen.node for seen in sorted(observed, key=lambda seen: -seen.created)]

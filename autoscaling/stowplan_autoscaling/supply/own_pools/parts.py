@@ -6,7 +6,7 @@ from collections.abc import Callable, Iterable, Mapping
 from dataclasses import replace
 from typing import Final
 
-from stowplan_autoscaling.supply.cluster_autoscaler.node_groups import NodeGroup
+from stowplan_autoscaling.supply.cluster_autoscaler.node_groups import GroupTable, NodeGroup
 from stowplan_autoscaling.supply.cluster_autoscaler.observation import Observation, ObservedNode, ObservedPod
 from stowplan_autoscaling.supply.cluster_autoscaler.pending import PendingPods
 from stowplan_autoscaling.supply.cluster_autoscaler.pods import is_recreatable
@@ -124,6 +124,15 @@ class PoolOrchestrator(ScaleUpOrchestrator):
     def _balanced(
         self, this: Round, group: NodeGroup, count: int, fitting: Fitting, tracker: QuotaTracker
     ) -> list[ScaleUpInfo]:
-        if group.id in self.pools:
-            count = min(count, group.max_size - self._table.target(group.id))
-        return super()._balanced(this, group, count, fitting, tracker)
+        if group.id not in self.pools:
+            return super()._balanced(this, group, count, fitting, tracker)
+        room = group.max_size - self._table.target(group.id)
+        return spread(self._table, [group, *self._similar(this, group, fitting)], min(count, room))
+
+
+def spread(table: GroupTable, groups: Iterable[NodeGroup], count: int) -> list[ScaleUpInfo]:
+    """Give each new node to the group with the fewest, and to the first of several."""
+    shares = [ScaleUpInfo(group, table.target(group.id), table.target(group.id), group.max_size) for group in groups]
+    for _ in range(count):
+        min(shares, key=lambda share: (share.new_size, share.group.id)).new_size += 1
+    return [share for share in shares if share.increase]

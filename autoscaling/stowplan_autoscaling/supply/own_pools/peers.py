@@ -38,6 +38,17 @@ def is_staying(seen: ObservedNode) -> bool:
     return not has_taint(node, TO_BE_DELETED) and not has_taint(node, "karpenter.sh/disrupted")
 
 
+def is_same_peer(old: ObservedNode, new: ObservedNode) -> bool:
+    """Return whether a node has kept all that a model is made of."""
+    return old is new or _traits(old) == _traits(new)
+
+
+def _traits(seen: ObservedNode) -> tuple[object, ...]:
+    node = seen.node
+    taints = list(filter(_TAINTS.keeps, node.spec.taints))
+    return node.metadata.name, seen.created, is_staying(seen), node.metadata.labels, taints, node.status
+
+
 def commonest(values: Iterable[T]) -> T:
     """Return the value that occurs most often, and the first of several."""
     ((value, _),) = Counter(values).most_common(1)
