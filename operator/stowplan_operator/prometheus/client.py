@@ -78,6 +78,10 @@ class _DownError(_TransientError):
     """The server cannot be reached, or says that it is not ready, as during a restart."""
 
 
+class _SlowOrDownError(_SlowError, _DownError):
+    """The server is restarting, or fails on a large query. The range is split first, and then it is waited for."""
+
+
 class _Patience:
     """The retry policy of one query. Throttling is waited out, and other failures count as attempts.
 
@@ -126,6 +130,7 @@ class _Envelope(msgspec.Struct):
 
     status: str = ""
     error: str = ""
+    error_type: str = msgspec.field(default="", name="errorType")
     message: str = ""
     warnings: list[str] | None = None
     is_partial: bool = msgspec.field(default=False, name="isPartial")
@@ -324,7 +329,8 @@ class Client:
             return Retrying(retry=retry, wait=patience.wait, stop=patience.is_over, reraise=True)(self._asked, ask)
         except _DownError:
             # Further queries do not wait for it again.
-            self._was_up = False
+            if patience.waited:
+                self._was_up = False
             raise
         except _ThrottledError as error:
             message = f"still throttled after {patience.waited:.0f} s"
@@ -419,7 +425,8 @@ class Client:
             raise PrometheusError(f"{problem}: check the path; Mimir needs /prometheus, vmselect /select/0/prometheus")
         if status < HTTPStatus.BAD_REQUEST and not body.error:
             raise self._no_api()
-        raise self._refusal(response, problem, has_reason=bool(said), is_about_query=bool(body.error))
+        is_about_query = bool(body.error) and body.error_type != "unavailable"
+        raise self._refusal(response, problem, has_reason=bool(said), is_about_query=is_about_query)
 
     def _refusal(
         self, response: requests.Response, problem: str, *, has_reason: bool, is_about_query: bool
@@ -434,10 +441,12 @@ class Client:
         if wait or status == HTTPStatus.TOO_MANY_REQUESTS:
             return _ThrottledError(problem, wait, advice=if_down)
         is_unavailable = status in {HTTPStatus.BAD_GATEWAY, HTTPStatus.SERVICE_UNAVAILABLE}
-        if is_unavailable and not is_slow and not is_about_query:
-            return _DownError(problem, advice=if_down)
+        may_restart = is_unavailable and not is_slow and not is_about_query
         if has_reason:
-            return _SlowError(problem, advice=f"{if_down}. If a query is too large, {self._less}")
+            advice = f"{if_down}. If a query is too large, {self._less}"
+            return (_SlowOrDownError if may_restart else _SlowError)(problem, advice=advice)
+        if may_restart:
+            return _DownError(problem, advice=if_down)
         return (_SlowError if status == HTTPStatus.GATEWAY_TIMEOUT else _TransientError)(problem, advice=if_down)
 
     def _quoted(self, text: str, response: requests.Response) -> str:

@@ -153,20 +153,37 @@ def test_it_waits_as_often_and_as_long_as_retry_after_asks(server, monkeypatch, 
     assert waits == [20] * 3
 
 
-@pytest.mark.parametrize("down", [(502, {}, ""), (503, {"Content-Type": "text/plain"}, "Service Unavailable"), []])
+@pytest.mark.parametrize(
+    "down",
+    [
+        (502, {}, ""),
+        (503, {"Content-Type": "text/plain"}, "Service Unavailable"),
+        (503, JSON, '{"status":"error","errorType":"unavailable","error":"not ready"}'),
+        [],
+    ],
+)
 def test_a_server_that_has_answered_gets_one_minute_to_restart(server, monkeypatch, down):
     waits = []
     monkeypatch.setattr(time, "sleep", waits.append)
     with Client(direct_endpoint(server.url, Credentials())) as client:
         server.reply = lambda _: answer() if len(server.seen) == 1 or sum(waits) > 10 else down
         client.at("up", [1])
-        assert client.over("up", np.arange(4) * 30.0, 30)[0].values.tolist() == [1]
+        assert client.over("up", np.arange(4) * 30.0, 30)[0].values[0] == 1
         server.reply = lambda _: down
         for seconds in (60, 1.5):
             waits.clear()
             with pytest.raises(PrometheusError):
                 client.at("up", [1])
             assert sum(waits) == seconds
+
+
+def test_a_range_on_which_the_backend_of_a_proxy_fails_is_split_at_once(server):
+    reset = 503, {"Content-Type": "text/plain"}, "upstream connect error"
+    server.reply = lambda request: reset if int(request.query["end"]) - int(request.query["start"]) > 30 else answer()
+    with client_of(server.url) as client:
+        client.over("up", np.arange(2) * 30.0, 30)
+        client.over("up", np.arange(4) * 30.0, 30)
+    assert len(server.seen) == 4
 
 
 @pytest.mark.parametrize("headers", [{}, {"Retry-After": "5"}])
