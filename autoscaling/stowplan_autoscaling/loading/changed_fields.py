@@ -68,6 +68,7 @@ _DEFAULTS: Final[Mapping[str, tuple[object, ...]]] = {
     "updateStrategy.rollingUpdate.maxUnavailable": (1,),
 }
 """The API server fills in these defaults, by path suffix. A manifest that leaves one out changes nothing."""
+_BUDGETS: Final = "spec.disruption.budgets"
 _BUDGET_REASONS: Final = ("Drifted", "Empty", "Underutilized")
 """Since version 1.16, Karpenter's CRD gives these to a disruption budget that names no reasons."""
 _EMPTY_SELECTS: Final = re.compile(r"(\.selector|labelSelector|namespaceSelector)$|\.nodeSelector\.")
@@ -105,11 +106,24 @@ def changed_fields(old: Object | None, new: Object | None, *, ignores_order: boo
     """Return the fields that users set, and that mean different things in two versions of a simulated object."""
     # A node's capacity is in its status. Any other status is written by a controller.
     is_node = at(new or old).get("kind") == "Node"
+    has_same_budgets = _has_default_budget(old) and _has_default_budget(new)
     return [
         leaf
         for leaf in changed_leaves(without_defaults(old), without_defaults(new), ignores_order=ignores_order)
         if (is_node or leaf.keys[0] != "status") and _is_changed(leaf.path, leaf.old, leaf.new)
+        if not (has_same_budgets and leaf.path.startswith(_BUDGETS))
     ]
+
+
+def _has_default_budget(value: Object | None) -> bool:
+    """Return whether an object is a NodePool with no disruption budgets, or with the one that the server fills in."""
+    if at(value).get("kind") != "NodePool":
+        return False
+    match at(value, "spec", "disruption").get("budgets"):
+        case [{"nodes": "10%", **rest}]:
+            return not any(_is_changed(f"{_BUDGETS}.{field}", given, None) for field, given in rest.items())
+        case budgets:
+            return budgets is None
 
 
 def changed_checksums(old: Object | None, new: Object | None) -> list[Leaf]:
@@ -130,7 +144,7 @@ def _is_changed(path: str, old: Any, new: Any) -> bool:
 
 
 def _is_same(path: str, old: Any, new: Any) -> bool:
-    if path == "spec.disruption.budgets.reasons" and all(isinstance(side, list | None) for side in (old, new)):
+    if path == f"{_BUDGETS}.reasons" and all(isinstance(side, list | None) for side in (old, new)):
         return set(map(str, old or _BUDGET_REASONS)) == set(map(str, new or _BUDGET_REASONS))
     if old is None or new is None:
         given = new if old is None else old

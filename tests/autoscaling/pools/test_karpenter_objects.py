@@ -347,3 +347,4 @@ def test_the_default_reasons_of_a_budget_are_no_change(written, is_changed):
     live = {"reasons": ["Empty", "Drifted", "Underutilized"]}
     old, new = (node_pool(disruption={"budgets": [{"nodes": "10%", **reasons}]}) for reasons in (live, written))
     assert bool(changed_fields(old, new)) == is_changed
+    assert bool(changed_fields(new, node_pool())) == is_changed
