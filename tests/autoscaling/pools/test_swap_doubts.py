@@ -6,7 +6,7 @@ import pytest
 
 from autoscaling.cosim.scenes import deployment
 from autoscaling.pools.objects import TERMS, TYPE, dumped_node, load, needs, node_pool
-from stowplan_autoscaling.experiment.pricing.architectures import freed_architecture
+from stowplan_autoscaling.experiment.pricing.passed_over import cheaper_gpus, freed_architecture
 from stowplan_autoscaling.experiment.pricing.swaps import doubt_about_swaps
 from stowplan_autoscaling.inputs.formats.amounts import HOURS_PER_MONTH
 
@@ -57,3 +57,23 @@ def test_a_family_that_keeps_the_sustained_use_discount_hides_no_other(tmp_path)
     loaded = load(tmp_path, dumped_node(kind="n2-standard-2", pool=""), catalog="")
     found = doubt(loaded, {"n2-standard-2": 100}, {"c3d-standard-4": 45, "n2d-standard-4": 45})
     assert "N2 gets up to 20% off" in repr(found)
+
+
+def test_a_stated_price_with_a_v100_prices_no_other_size(tmp_path):
+    (tmp_path / "prices.csv").write_text("type,price\nn1-standard-2,2.6\n")
+    node = dumped_node(kind="n1-standard-2", **{"cloud.google.com/gke-accelerator": "nvidia-tesla-v100"})
+    pool = node_pool(needs(TYPE, "In", "n1-standard-1", "n1-standard-2"))
+    loaded = load(tmp_path, pool, node, catalog="", prices={"file": "prices.csv"})
+    assert "no price for n1-standard-1" in doubt(loaded, {"n1-standard-2": 100}, {"n1-standard-1": 80}).reason
+
+
+@pytest.mark.parametrize(("gpus", "is_doubted"), [("1", True), ("8", False)])
+def test_a_node_of_eight_gpus_is_doubted_for_pods_that_fit_much_cheaper_ones(tmp_path, gpus, is_doubted):
+    node, requests = dumped_node(kind="p4d.24xlarge"), {"nvidia.com/gpu": gpus}
+    node["status"]["allocatable"]["nvidia.com/gpu"] = "8"
+    web = deployment(resources={"requests": requests, "limits": requests})
+    loaded = load(tmp_path, node_pool(), node, web, catalog="")
+    before, after = ([SimpleNamespace(cost_by_instance_type={"p4d.24xlarge": cost})] for cost in (22, 44))
+    evidence = SimpleNamespace(untouched=before, changed=after, hours=1)
+    names = [workload.described for workload in loaded.of("Deployment")]
+    assert (cheaper_gpus(loaded, names, evidence) is not None) == is_doubted

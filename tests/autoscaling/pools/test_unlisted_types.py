@@ -25,10 +25,12 @@ def lacking(loaded):
         (needs(FAMILY, "In", "m5", "x2idn"), {"kubernetes.io/arch": "arm64"}, {}, []),
         (needs(FAMILY, "In", "m5"), {}, HUGE, []),
         (needs(FAMILY, "In", "m5"), {FAMILY: "m5zn"}, {}, []),
-        (needs(AWS + "gpu-name", "In", "h200"), {}, {"nvidia.com/gpu": "1"}, [AWS + "gpu-name"]),
-        (needs(AWS + "cpu", "In", "4"), {}, NEURON, [AWS + "category"]),
+        (needs(AWS + "gpu-name", "In", "h200"), {}, {"nvidia.com/gpu": "1"}, ["h200"]),
+        (needs(AWS + "cpu", "In", "4"), {}, NEURON, ["inf"]),
         (GENERAL, {FAMILY: "m5zn"}, {}, ["m5zn"]),
         (GENERAL, {FAMILY: "x2idn"}, {}, []),
+        (needs(FAMILY, "In", "m5", "x2idn"), {}, {"cpu": "2000"}, []),
+        (needs(FAMILY, "In", "m5", "x2idn"), {}, {"nvidia.com/gpus": "1"}, []),
         (GENERAL, {}, NEURON, []),
         (GENERAL, {BANDWIDTH: "25000"}, {}, [BANDWIDTH]),
     ],
@@ -36,7 +38,7 @@ def lacking(loaded):
 def test_a_gap_names_what_the_table_lacks_for_a_pod(tmp_path, requirement, selector, requests, named):
     web = deployment(resources={"requests": requests, "limits": requests})
     web["spec"]["template"]["spec"]["nodeSelector"] = selector
-    objects = node_pool(requirement), dumped_node(pool=""), web
+    objects = node_pool(requirement, limits={"cpu": "1000"}), dumped_node(pool=""), web
     assert lacking(load(tmp_path, *objects, catalog="")) == named
     assert lacking(load(tmp_path, *objects, catalog=CATALOG)) == []
 
@@ -51,3 +53,17 @@ def test_only_types_that_no_node_runs_are_assumed_to_have_a_label(tmp_path):
     (pool,) = load(tmp_path, node_pool(GENERAL, needs(BANDWIDTH, "Gt", "500")), dumped_node(), catalog="").pools
     assert pool.unchecked_labels["m5.xlarge"] == BANDWIDTH
     assert "m5.large" not in pool.unchecked_labels
+
+
+@pytest.mark.parametrize(
+    ("requirement", "value", "unchecked"),
+    [
+        (needs(BANDWIDTH, "Gt", "500"), "750", {"m6i.xlarge"}),
+        (needs(BANDWIDTH, "Lt", "1000"), "750", {"m5.xlarge", "m6i.xlarge"}),
+        (needs(AWS + "encryption-in-transit-supported", "In", "false"), "false", {"m6i.xlarge"}),
+    ],
+)
+def test_a_node_may_show_a_label_for_the_larger_sizes_of_its_family(tmp_path, requirement, value, unchecked):
+    node = dumped_node(**{requirement["key"]: value})
+    (pool,) = load(tmp_path, node_pool(GENERAL, requirement), node, catalog="").pools
+    assert pool.unchecked_labels.keys() & {"m5.xlarge", "m6i.xlarge"} == unchecked

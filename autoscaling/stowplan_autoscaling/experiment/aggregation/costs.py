@@ -13,9 +13,9 @@ from stowplan_autoscaling.experiment.comparison import CandidateReport, Comparis
 from stowplan_autoscaling.experiment.edit_effect import RunState, is_in
 from stowplan_autoscaling.experiment.judging.outcomes import BILLS, COSTS
 from stowplan_autoscaling.experiment.judging.statistics import band, quantile
-from stowplan_autoscaling.experiment.pricing.architectures import freed_architecture
 from stowplan_autoscaling.experiment.pricing.choice import Prices
 from stowplan_autoscaling.experiment.pricing.costing import OF_NODES, Costing, Evidence, choose_cost
+from stowplan_autoscaling.experiment.pricing.passed_over import cheaper_gpus, freed_architecture
 from stowplan_autoscaling.experiment.pricing.swaps import doubt_about_swaps
 from stowplan_autoscaling.results.cost_choice import CostChoice
 from stowplan_autoscaling.results.levels import rounded
@@ -58,7 +58,8 @@ def costings_of(
             hidden = freed_architecture(plan.whole.first, plan.whole.loaded[name], changes.workloads)
             evidence = dataclasses.replace(evidence, hidden_saving=hidden)
             if plan.small_run is None:
-                evidence = dataclasses.replace(evidence, price_doubt=doubt_about_swaps(before, after, evidence))
+                doubt = cheaper_gpus(after, changes.workloads, evidence) or doubt_about_swaps(before, after, evidence)
+                evidence = dataclasses.replace(evidence, price_doubt=doubt)
         if (controls := control_runs.get(name)) and (restarts := restarts_between(before, after)):
             paired = (controls[run.seed] for run in runs)
             control = [replace(run, values=run.values | {"nodes.settled": settled_nodes(run)}) for run in paired]

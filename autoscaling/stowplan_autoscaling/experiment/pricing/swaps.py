@@ -63,8 +63,10 @@ def doubt_about_swaps(before: LoadedSimulation, after: LoadedSimulation, evidenc
         if move.name in on_both_sides & (before.estimation.places.keys() ^ after.estimation.places.keys()):
             return PriceDoubt(f"only one side states a price for {move.name}", remedy)
     for old, new in swaps:
-        is_alike = old.family == new.family and bool(family_of_type(old.name)) == bool(family_of_type(new.name))
-        if not is_alike and (unpriced := flat & {old.name, new.name}):
+        unpriced = flat & {old.name, new.name}
+        # Within a family of the table, only a GPU without a rate leaves one size unpriced.
+        has_other_gpu = len(unpriced) == 1 and (family_of_type(old.name) or family_of_type(new.name))
+        if unpriced and (old.family != new.family or has_other_gpu):
             return PriceDoubt(f"there is no price for {min(unpriced) or 'nodes without a type'}", remedy)
     of_spot = {name for name, terms, _ in before.estimated_prices | after.estimated_prices if terms == SPOT}
     if unsure := [(amount, reason) for amount, reason in _unsure_amounts(swaps, estimated, of_spot) if amount > 0]:
@@ -79,21 +81,20 @@ def _unsure_amounts(
     swaps: Sequence[tuple[_Move, _Move]], estimated: set[str], of_spot: set[str]
 ) -> Iterator[tuple[float, str]]:
     """Yield each monthly amount that may be no saving, and why. The sets have the types with estimated prices."""
-    lost, gained = dict.fromkeys(old for old, _ in swaps), dict.fromkeys(new for _, new in swaps)
-    for old in lost:
-        successors = [new for new in gained if (old, new) in swaps]
-        if discount := _sustained_use(old):
-            kept = min(
-                (_sustained_use(new) for new in successors if estimated & {old.name, new.name}), default=discount
-            )
-            amount = -old.rise * (1 - old.spot_share) * (1 - (1 - discount) / (1 - kept))
-            yield amount, f"{old.family.upper()} gets up to {discount:.0%} off for sustained use"
+    freed = {old: -old.rise for old, _ in swaps}
+    for old, cost in freed.items():
+        successors = [new for source, new in swaps if source is old]
+        discount = _sustained_use(old)
+        kept = min((_sustained_use(new) for new in successors if estimated & {old.name, new.name}), default=discount)
+        lost_discount = cost * (1 - old.spot_share) * (1 - (1 - discount) / (1 - kept))
+        yield lost_discount, f"{old.family.upper()} gets up to {discount:.0%} off for sustained use"
+
         one_sided = [new for new in successors if (new.name in of_spot) != (old.name in of_spot)]
         others = [new for new in successors if new in one_sided or (new.name in of_spot and new.family != old.family)]
-        amount = _SPOT_SPREAD * sum(new.rise for new in others) * old.rise / sum(move.rise for move in lost)
-        if (others and old.is_disallowed) or (one_sided and old.is_edited):
-            amount = -old.rise
-        yield amount * old.spot_share, "spot prices do not follow the list prices of their families"
+        is_forced = (others and old.is_disallowed) or (one_sided and old.is_edited)
+        new_cost = sum(new.rise for new in others) * cost / sum(freed.values())
+        unsure_if_spot = cost if is_forced else _SPOT_SPREAD * new_cost
+        yield unsure_if_spot * old.spot_share, "spot prices do not follow the list prices of their families"
 
 
 def _sustained_use(move: _Move) -> float:

@@ -50,6 +50,7 @@ Estimate = tuple[str, str, float]
 """An Estimate is the instance type, capacity type and price of an offering whose price is estimated."""
 
 _NVIDIA: Final = "nvidia.com/gpu"
+_T4: Final = "nvidia-tesla-t4"
 _MIG: Final = "nvidia.com/mig-"
 _ADVERTISED: Final = 1.15
 """Up to this many times what nodes report, a stated memory size is the advertised size of the same hardware."""
@@ -98,6 +99,7 @@ class InstanceTypes:
         self.book = book
         self.catalog = catalog
         self.estimates: set[Estimate] = set()
+        self._with_other_gpus: set[str] = set()
         self._places: dict[str, str] = {}
         self._place = region_of(spec, objects) or _commonest(ZONE_LABEL, objects)
         self._is_fitted = spec.recording is not None
@@ -370,12 +372,12 @@ class InstanceTypes:
         host = self._gpu_host(members) if self._takes_gpus(name) else None
         if host is None or not _physical_gpus(host):
             return offer
-        own, stated = (
-            self.own(name),
-            (self.book.price(name, offer.zone, terms) for terms in (offer.capacity_type, ON_DEMAND)),
-        )
+        own = self.own(name)
+        stated = (self.book.price(name, offer.zone, terms) for terms in (offer.capacity_type, ON_DEMAND))
         if (own and own.price is not None) or any(price is not None for price in stated):
             return offer
+        if host.labels.get(ACCELERATOR, _T4) != _T4:
+            self._with_other_gpus.add(name)
         gpus = Hardware(name=name, cpus=0, memory=0, gpus=_physical_gpus(host))
         added = self._from_rates(gpus, offer.zone)
         if offer.capacity_type == SPOT:
@@ -417,11 +419,7 @@ class InstanceTypes:
 
     def _has_rates(self, name: str) -> bool:
         """Return whether the table prices all of a type. Of the GPUs that can be attached to N1, it has only the T4."""
-        family = family_of_type(name)
-        if family is None:
-            return False
-        models = (node.labels.get(ACCELERATOR) for node in self._nodes.get(name, ()))
-        return bool(family.gpu_model) or all(model in {None, "nvidia-tesla-t4"} for model in models)
+        return family_of_type(name) is not None and name not in self._with_other_gpus
 
     def estimation(self, sold: Collection[str]) -> Estimation:
         """Return what the on-demand prices of the types `sold` rest on, as far as they were estimated."""

@@ -180,6 +180,7 @@ class KarpenterPools:
                 taints=tuple(
                     NodeTaint(key=own.key, value=own.value, effect=own.effect) for own in template.spec.taints
                 ),
+                limits=limits,
                 cloud=node_class.cloud,
                 prefix=node_class.prefix,
             )

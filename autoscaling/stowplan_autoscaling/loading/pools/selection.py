@@ -13,10 +13,10 @@ from stowplan_autoscaling.loading.known import labels_of_node
 from stowplan_autoscaling.loading.manifests import Manifest
 from stowplan_autoscaling.prices import generic
 from stowplan_autoscaling.prices.hardware import TYPE_PREFIXES, cloud_of
-from stowplan_autoscaling.prices.rates import cloud_rates
+from stowplan_autoscaling.prices.rates import cloud_rates, family_name
 from stowplan_autoscaling.spec.errors import some_of
 from stowplan_autoscaling.supply.karpenter.labels import ARCH, INSTANCE_TYPE, OS, ZONE
-from stowplan_autoscaling.supply.karpenter.requirement import Requirement
+from stowplan_autoscaling.supply.karpenter.requirement import Requirement, exists
 from stowplan_autoscaling.supply.karpenter.requirements import Requirements
 from stowplan_autoscaling.supply.pools import ON_DEMAND, Pool
 from stowplan_autoscaling.text.terms import Term
@@ -57,13 +57,26 @@ def _is_unknown(key: str, labels: Labels) -> bool:
 
 def unchecked_labels(requirements: Sequence[Requirement], pool: Pool, types: InstanceTypes) -> dict[str, str]:
     """Return the built-in types that a pool is only assumed to allow, each with a required label that is not known."""
+    running = [machine for machine in pool.types if machine.name not in types.inferred]
+
+    def is_shown(requirement: Requirement, name: str) -> bool:
+        """Return whether a node of the same family shows it. An amount, such as bandwidth, grows with the size."""
+        for peer in running:
+            value = peer.labels.get(requirement.key)
+            if value is None or family_name(peer.name) != family_name(name):
+                continue
+            is_minimum = requirement.complement and requirement.lte is None
+            if not value.isdecimal() or (is_minimum and types.hardware(name).cpus >= types.hardware(peer.name).cpus):
+                return True
+        return False
+
     return {
         machine.name: requirement.key
         for machine in pool.types
         if machine.name in types.inferred
         for requirement in requirements
         if requirement.key not in machine.labels and _is_unknown(requirement.key, machine.labels)
-        if requirement.operator != "Exists" or (requirement.gte, requirement.lte) != (None, None)
+        if requirement._replace(min_values=None) != exists(requirement.key) and not is_shown(requirement, machine.name)
     }
 
 

@@ -15,7 +15,7 @@ from stowplan_autoscaling.loading.changed_fields import workload_of
 from stowplan_autoscaling.loading.manifests import Manifest
 from stowplan_autoscaling.loading.owners import at, owner_of, template_of
 from stowplan_autoscaling.loading.workloads.pool_use import pod_of, problem_of
-from stowplan_autoscaling.prices.hardware import TYPE_PREFIXES, Cloud, Hardware, cloud_of
+from stowplan_autoscaling.prices.hardware import GPU_RESOURCES, TYPE_PREFIXES, Cloud, Hardware, cloud_of
 from stowplan_autoscaling.prices.rates import cloud_rates
 from stowplan_autoscaling.spec.gaps import new_gap
 from stowplan_autoscaling.spec.recording import Gap
@@ -24,6 +24,7 @@ from stowplan_autoscaling.supply.karpenter.requirement import Requirement, one_o
 from stowplan_autoscaling.supply.karpenter.requirements import Requirements
 from stowplan_autoscaling.supply.pools import Pool
 from stowplan_scheduler.objects import Pod, Taint
+from stowplan_scheduler.quantity import parse_quantity
 from stowplan_scheduler.resources import pod_requests
 from stowplan_scheduler.tolerations import find_untolerated_taint
 
@@ -39,6 +40,7 @@ _AWS_DEVICES: Final = {
     "amd.com/gpu": ("family", "g4ad"),
 }
 """The resources that no built-in type has, each with a label and its values on the types that do."""
+_DEVICES: Final = frozenset({*_AWS_DEVICES, *GPU_RESOURCES, "vpc.amazonaws.com/efa"})
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -47,6 +49,7 @@ class UnlistedTypes:
 
     requirements: Requirements
     taints: tuple[Taint, ...]
+    limits: Mapping[str, str]
     cloud: Cloud
     prefix: str
 
@@ -65,14 +68,19 @@ class UnlistedTypes:
                 continue
             if rule.key not in listed and rule.key.startswith(self.prefix) and asked.find(rule.key):
                 return f"the label {rule.key}"
-            if rule.key in listed and not naming and _needs_other_value(rule, listed[rule.key]):
-                return f"the required {rule.key}"
+            if rule.key in listed and not naming and (value := _other_value(rule, listed[rule.key])):
+                return value
         return ""
 
     def lacking_for(self, pod: Pod, *, has_types: bool) -> str:
         """Return what the table lacks to tell whether the pool takes a pod, or "". It may have none of its types."""
         if find_untolerated_taint(self.taints, pod.spec.tolerations) is not None:
             return ""
+        for resource, amount in pod_requests(pod, use_status=False, pod_level=True).items():
+            is_over_limit = resource in self.limits and amount > parse_quantity(self.limits[resource])
+            is_of_no_type = has_types and "/" in resource and resource not in _DEVICES
+            if is_over_limit or is_of_no_type:
+                return ""
         for term in _terms_of(pod):
             asked = term.adding(self._devices_of(pod))
             if all(map(self._allows, asked)):
@@ -128,11 +136,13 @@ def _is_of_types(key: str) -> bool:
     return key == INSTANCE_TYPE or key.startswith(TYPE_PREFIXES)
 
 
-def _needs_other_value(rule: Requirement, listed: set[str]) -> bool:
-    """Return whether a requirement asks for a value that no built-in type has, not counting one in the wrong case."""
+def _other_value(rule: Requirement, listed: set[str]) -> str:
+    """Return the words for a required value that no built-in type has, or "". One in the wrong case is a typo."""
+    label = rule.key.rpartition("/")[2]
     if rule.complement:
-        return not any(map(rule.has, listed))
-    return not set(map(str.lower, rule.values)) <= set(map(str.lower, listed))
+        return "" if any(map(rule.has, listed)) else f"the required {label}"
+    known = set(map(str.lower, listed))
+    return next((f"the {label} {value}" for value in sorted(rule.values) if value.lower() not in known), "")
 
 
 def _terms_of(pod: Pod) -> list[Requirements]:
