@@ -14,6 +14,7 @@ from stowplan_autoscaling.inputs.shapes import everything
 from stowplan_autoscaling.loading.changed_fields import LOAD, SCHEDULER, SIMULATION, changed_fields, workload_of
 from stowplan_autoscaling.loading.manifests import Manifest
 from stowplan_autoscaling.loading.owners import RECORDED_POD, at, is_selected_by, owner_of, template_of
+from stowplan_autoscaling.loading.pool_objects import is_operated
 from stowplan_autoscaling.loading.pools.autoscaler_groups import has_priorities
 from stowplan_autoscaling.loading.pools.group_objects import changed_groups
 from stowplan_autoscaling.loading.schema.fields import RULES, Use, has_no_bearing, use_of
@@ -116,7 +117,7 @@ def _group_sizes(loaded: LoadedSimulation) -> list[tuple[int, int | None]]:
 
 def _identity(manifest: Manifest) -> tuple[str, str]:
     row = kind_of(manifest.kind, manifest.api_version)
-    return manifest.api_version.rpartition("/")[0] if row is None else "", manifest.described
+    return manifest.api_version.rpartition("/")[0] if row is None or is_operated(manifest) else "", manifest.described
 
 
 def _use_of_unread(whole: ChangeRecord, before: LoadedSimulation, after: LoadedSimulation) -> Use:

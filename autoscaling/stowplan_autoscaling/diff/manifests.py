@@ -19,6 +19,7 @@ from stowplan_autoscaling.inputs.scheduler_files import in_v1
 from stowplan_autoscaling.inputs.shapes import Shape
 from stowplan_autoscaling.loading.manifests import Manifest
 from stowplan_autoscaling.loading.owners import dig
+from stowplan_autoscaling.loading.pool_objects import only_advises
 from stowplan_autoscaling.loading.schema.fields import RULES, Use
 from stowplan_autoscaling.loading.schema.kept_fields import SCHEDULER
 from stowplan_autoscaling.loading.schema.kinds import KINDS, kind_of
@@ -119,6 +120,9 @@ class Diff:
             # A snapshot holds little more than the name of such an object.
             whole = replace(whole, action="applied")
         versions = [version.value for version in whole.versions]
+        if now is None and only_advises(value):
+            # A run deletes by kind and name, which would hit the NodePool of Karpenter too.
+            return [_with_bearing(whole, "none")]
         if all(is_idle_hook(dig(version, "metadata", "annotations")) for version in versions):
             whole = _with_bearing(whole, "none")
             fields = _hidden_fields(whole, pair)

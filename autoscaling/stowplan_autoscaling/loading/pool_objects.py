@@ -6,7 +6,7 @@ They never reach the virtual cluster, so they are kept apart from the other obje
 from __future__ import annotations
 
 import re
-from collections.abc import Container, Iterable, Iterator
+from collections.abc import Container, Iterable, Iterator, Mapping
 from copy import deepcopy
 from typing import TYPE_CHECKING, Any, Final, TypeVar
 
@@ -42,6 +42,16 @@ def is_pool_kind(kind: str, api_version: str) -> bool:
 def group_of(manifest: Manifest) -> str:
     """Its API group."""
     return manifest.api_version.rpartition("/")[0]
+
+
+def only_advises(value: Mapping[str, Any]) -> bool:
+    """Return whether an object is a NodePool in mode Recommend, which often has the name of Karpenter's."""
+    spec = value.get("spec") or {}
+    if value.get("kind") != POOL or not str(value.get("apiVersion")).startswith(f"{STOWPLAN}/"):
+        return False
+    return isinstance(spec, dict) and (
+        spec.get("mode") == "Recommend" or not (spec.get("mode") or spec.get("machines"))
+    )
 
 
 class PoolObjects:
@@ -86,8 +96,8 @@ class PoolObjects:
 
     @property
     def all(self) -> tuple[Manifest, ...]:
-        """In the order in which they were read."""
-        return tuple(self._objects.values())
+        """In the order in which they were read. Advising pools come first, so that others win a lookup by name."""
+        return tuple(sorted(self._objects.values(), key=lambda manifest: not only_advises(manifest.value)))
 
     @property
     def has_karpenter(self) -> bool:
@@ -132,11 +142,14 @@ class PoolObjects:
 
 def _key(manifest: Manifest) -> str:
     """A pool that the operator runs or advises on may have the name of Karpenter's, and does not replace it."""
-    spec = manifest.value.get("spec") or {}
-    is_operated = (
-        group_of(manifest) == STOWPLAN and isinstance(spec, dict) and ("mode" in spec or "machines" not in spec)
-    )
-    return f"{STOWPLAN} {manifest.described}" if is_operated else manifest.described
+    return f"{STOWPLAN} {manifest.described}" if is_operated(manifest) else manifest.described
+
+
+def is_operated(manifest: Manifest) -> bool:
+    """Return whether an object is a pool that the operator runs or advises on, and not only one of a simulation."""
+    spec = manifest.value.get("spec")
+    has_mode = group_of(manifest) == STOWPLAN and isinstance(spec, dict) and "mode" in spec
+    return has_mode or only_advises(manifest.value)
 
 
 def _rank(manifest: Manifest) -> tuple[bool, bool, bool]:

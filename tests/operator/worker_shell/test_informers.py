@@ -113,7 +113,7 @@ class OldCluster:
     async def call(self, call: Call) -> Reply:
         if call.path == "/version":
             return Reply(status=200)
-        assert call.path.startswith("/apis/resource.k8s.io/v1/")
+        assert call.path.startswith("/apis/resource.k8s.io/v1/") or call.path.endswith(("/services", "/podgroups"))
         return self.replies.pop() if self.replies else Reply(status=self.status)
 
 
@@ -144,7 +144,8 @@ def test_device_kinds_that_are_refused_are_not_waited_for(
     assert made.ages() == {}
 
 
-def test_pools_do_not_wait_for_the_kinds_that_an_older_role_forbids():
+def test_pools_do_not_wait_for_the_kinds_that_an_older_role_forbids(monkeypatch):
+    monkeypatch.setattr("stowplan_operator.worker.informers._PAUSE", 0)
     told = []
     kinds = [resource for resource in WATCHED if resource.kind in DISPENSABLE]
     made = Informers(OldCluster(403), Sink(), kinds=kinds, dispensable=DISPENSABLE, on_devices=told.append)

@@ -19,6 +19,7 @@ from stowplan_autoscaling.inputs.errors import FieldError, shown
 from stowplan_autoscaling.inputs.keys import BATCH, CONVERTED
 from stowplan_autoscaling.loading.changed_fields import SCHEDULER
 from stowplan_autoscaling.loading.owners import RECORDED_POD, at, controller_in, target_in, template_in
+from stowplan_autoscaling.loading.pool_objects import only_advises
 from stowplan_autoscaling.loading.pools.group_objects import AUTOSCALER, GROUP, is_group_object
 from stowplan_autoscaling.loading.schedulers.running import snapshot_data
 from stowplan_autoscaling.loading.schema.fields import RULES
@@ -237,6 +238,7 @@ class Lookup:
             if wanted.kind == GROUP and any(map(is_group_object, self.objects)):
                 problem += " (to add a node group, set both its instanceTypes and its max or size)"
             raise FieldError("", problem)
+        found = [value for value in found if not only_advises(value)] or found
         if len(found) > 1:
             with_group = len({Identity.of(value).group for value in found}) > 1
             names = sorted(spelled(value, with_group=with_group) for value in found)
