@@ -511,3 +511,19 @@ def test_the_lookback_of_tune_gets_the_usual_peaks_of_a_recording(tmp_path, days
     )
     use = with_earlier_peaks(lookback, weeks.cluster.objects, series, END - DAY).workloads[WEB]
     assert (use.containers["app"].memory.level, use.busier_at is not None) == (mebibytes * MIB, is_busier)
+
+
+def test_growth_that_pauses_at_weekends_is_growth(at_peak):
+    def memory(times):
+        weeks, days = np.divmod((times - END) / DAY, 7)
+        return (1500 + 40 * (5 * weeks + np.minimum(days, 5))) * MIB
+
+    (caution,) = at_peak(limited(memory=memory), "deploy/web:memoryLimit=1700Mi").rulings
+    assert "would reach its new memory limit" in caution.title
+
+
+def test_a_leak_that_each_release_resets_is_no_daily_wave(tmp_path):
+    weeks = limited(memory=lambda times: (500 + 500 * ((times - END - 1) / DAY % 2)) * MIB)
+    recording = weeks.release("web", *range(END - 12 * DAY, END, 2 * DAY)).write(tmp_path / "a.stowplan")
+    with prepared(Inputs(snapshot=recording), str(tmp_path / "out")):
+        assert "stillGrows" in (tmp_path / "out/simulation.yaml").read_text()

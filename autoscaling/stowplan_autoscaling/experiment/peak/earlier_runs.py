@@ -11,6 +11,7 @@ from stowplan_autoscaling.experiment.pricing.placement import MEMORY, size_of
 from stowplan_autoscaling.inputs.keys import Key
 from stowplan_autoscaling.loading.queries.limits import job_memory_gaps, limits_of
 from stowplan_autoscaling.results.usual_peak import day_and_time
+from stowplan_autoscaling.text.clauses import sentence
 
 from .choosing import lower_memory_limits
 from .levels import Levels, unpacked
@@ -39,15 +40,16 @@ def earlier_run_findings(levels: Levels, cuts: Cuts, workload: str) -> PeakFindi
     peaks = {container: levels.peaks(unpacked(memory[container])) for container in containers}
     for container, limit in lower_memory_limits(cuts.today, cuts.after, workload).items():
         peak = peaks[container]
+        gaps = list(job_memory_gaps(workload, container, peak.highest, old_limits[container], limit))
         if limit >= peak.highest:
-            found.gaps[name] += job_memory_gaps(workload, container, peak.highest, old_limits[container], limit)
+            found.gaps[name] += gaps
             continue
         title = f"{workload} would be OOM-killed in a run like that of {day_and_time(peak.highest_at)}"
         why = f"Container {container} used {_mebibytes(peak.highest)}, and its new limit is {_mebibytes(limit)}."
         found.rulings.append(
             Ruling(
                 candidate=name, kind="harm", blocks=True, text=f"does harm: {title}", workload=workload,
-                check="peak", title=title, why=(why,),
+                check="peak", title=title, why=(why, *(sentence(gap.remedy) for gap in gaps)),
             )
         )  # fmt: skip
     used = sum(peak.highest for peak in peaks.values())

@@ -23,6 +23,8 @@ _CAUTION_DAYS: Final = 14
 _BLOCKING_DAYS: Final = 3
 _NEW_HIGH: Final = 1.03
 """The window is a new high if its peak is above this multiple of the usual peak of the earlier days."""
+_FLAT: Final = 0.001
+_WEEKEND: Final = 2
 _MIB: Final = 2**20
 
 
@@ -45,18 +47,26 @@ def growth_of(levels: Levels, workload: str, container: str) -> Growth | None:
     if len(days) < _DAYS or levels.hours_of(workload) * HOUR < WEEK:
         return None
     rises = np.diff(peaks[days]) / np.diff(days)
+    peak = float(peaks[days[-1]])
+    is_flat = np.abs(rises) <= _FLAT * peak
+    if is_flat.sum() == _WEEKEND and (rises[~is_flat] > 0).all():
+        # Memory that grows only with the work of weekdays has a lower quartile of zero.
+        return Growth(peak, float(rises[~is_flat].min() * np.mean(~is_flat)))
     # An interpolated quartile of so few rises would take more noise for growth.
-    return Growth(float(peaks[days[-1]]), float(np.quantile(rises, 0.25, method="lower")))
+    return Growth(peak, float(np.quantile(rises, 0.25, method="lower")))
 
 
 def is_usual_rise(levels: Levels, workload: str, container: str) -> bool:
     """Return whether the earlier days explain a rise of memory within the window, as they do a daily wave."""
     own = levels.of(workload)
-    if growth_of(levels, workload, container) is None or any(time > levels.window_start for time in own.releases):
+    if growth_of(levels, workload, container) is None:
         return False
     memory = unpacked(own.memory[container])
     earlier = np.where(levels.times < levels.window_start, memory, np.nan)
-    return levels.peaks(memory).window <= _NEW_HIGH * levels.peaks(earlier).usual
+    # A leak that each release resets has high earlier days too, so the present release must have been that high.
+    of_release = np.where(levels.times >= max(own.releases, default=0) + HOUR, earlier, np.nan)
+    explained = min(levels.peaks(earlier).usual, levels.peaks(of_release).highest)
+    return levels.peaks(memory).window <= _NEW_HIGH * explained
 
 
 def growth_findings(levels: Levels, candidate: str, workload: str, limits: Mapping[str, float]) -> PeakFindings:
