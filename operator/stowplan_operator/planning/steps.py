@@ -13,7 +13,7 @@ from typing import Final, Literal
 import msgspec
 
 from stowplan_autoscaling.experiment import ComparisonReport, plan_of
-from stowplan_autoscaling.experiment.checks.scaled_jobs import DELETED_JOBS_FILE
+from stowplan_autoscaling.experiment.checks.scaled_jobs import SIDE_EFFECTS_FILE
 from stowplan_autoscaling.experiment.checks.static import static_findings
 from stowplan_autoscaling.experiment.comparison import SMALL_RUN_FOLDER
 from stowplan_autoscaling.experiment.plan import FIRST_SEEDS
@@ -282,7 +282,7 @@ class Steps:
         if (undone := self._proposed.undone) is not None:
             files[UNDO_FILE] = report_bytes(undone)
         if self._proposed.side_effects:
-            files[DELETED_JOBS_FILE] = msgspec.json.encode(self._proposed.side_effects)
+            files[SIDE_EFFECTS_FILE] = msgspec.json.encode(self._proposed.side_effects)
         return Prepared(
             source=write_directory(root, files), sources=self.sources, cluster=self._cluster, history=history,
             change=self._change, settings=settings, has_patches=self._proposed.has_patches,

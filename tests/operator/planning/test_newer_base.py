@@ -113,6 +113,7 @@ def test_growth_is_checked_against_the_quota_as_the_next_sync_leaves_it(write, c
     assert (recorded.value["spec"], recorded.value["metadata"]["annotations"]) == (cluster[0]["spec"], {})
 
 
+ROLLOUT = api(kind="Rollout", strategy={"canary": {}}) | {"apiVersion": "argoproj.io/v1alpha1"}
 STORED_RANGE = policy(
     "LimitRange", limits=[RANGE["spec"]["limits"][0] | {"default": {"cpu": "2"}, "defaultRequest": {"cpu": "2"}}]
 )
@@ -128,6 +129,7 @@ KUSTOMIZATION = {
     [
         pytest.param([quota(8, namespace="other")], [quota(1, namespace="other")], id="another namespace"),
         pytest.param([QUOTA, api()], [quota("4000m"), api(cpu="1000m")], id="another spelling"),
+        pytest.param([QUOTA, ROLLOUT], [ROLLOUT], id="a Rollout"),
         pytest.param([STORED_RANGE], [RANGE], id="the server's defaults"),
         pytest.param([QUOTA, api(), scaler(name="api")], [api(5)], id="an HPA"),
         pytest.param([QUOTA, api(0)], [api(5)], id="scaled to zero"),
@@ -192,10 +194,11 @@ def test_the_replicas_of_git_do_not_count_if_the_history_reached_them(tmp_path, 
         ("1Gi", False, "No harm found"),
     ],
 )
-def test_a_new_image_is_a_caution_if_it_sets_a_limit_back_below_the_usage(tmp_path, limit, is_readable, said):
+@pytest.mark.parametrize("release", [{"image": "web:2"}, {"env": [{"name": "COLOR", "value": "red"}]}])
+def test_a_release_is_a_caution_if_it_sets_a_limit_back_below_the_usage(tmp_path, release, limit, is_readable, said):
     weeks = TwoWeeks().app("web", 0.2, memory=on_weekdays(1500 * MIB, 300 * MIB), limits={"memory": "2Gi"})
     in_git = {"resources": {"limits": {"memory": limit}}}
-    recording, old, new = commit(tmp_path, weeks, in_git, in_git | {"image": "web:2"})
+    recording, old, new = commit(tmp_path, weeks, in_git, in_git | release)
     if not is_readable:
         (tmp_path / "day.stowplan").write_text("{")
     options = "--snapshot", recording, "--results", tmp_path / "out", "--no-report", "--fail-on=harm,not-evaluated"
@@ -206,3 +209,18 @@ def test_a_hot_fix_that_is_written_into_git_passes_and_costs_nothing(write):
     write([workload(replicas=2, cpu="2")], [WEB], [workload(replicas=2, cpu="2")])
     options = "--snapshot=cluster.yaml", "--base=base.yaml", "-fnew.yaml", "--seeds=1", "-j1", "--no-report"
     assert invoke("plan", *options).stdout.startswith("No harm found. The cost stays the same.")
+
+
+@pytest.mark.parametrize("cores", [4, 5])
+def test_a_merged_raise_of_a_quota_cannot_be_taken_back_once_git_uses_it(write, cores):
+    before, after = sides(write([api(2), quota(4)], [api(6), quota(8)], [api(6), quota(cores)]))
+    assert [found.check for found in static_findings(before, after)] == ["admission"]
+
+
+@pytest.mark.parametrize(("merged", "cores", "code"), [(api(2, cpu="1050m"), 4, 3), (api(4), 6, 0)])
+def test_the_rollout_of_a_grown_neighbour_needs_room_unless_it_may_now_stop_a_pod(write, merged, cores, code):
+    old, new = (workload(replicas=replicas, cpu="250m") for replicas in (2, 6))
+    write([old, api(2), quota(cores)], [old, merged], [new, merged])
+    options = "--snapshot=cluster.yaml", "--base=base.yaml", "-fnew.yaml", "--seeds=1", "-j1", "--no-report"
+    text = invoke("plan", *options, "--fail-on=harm", code=code).stdout
+    assert ("default/api could not finish a rollout" in text) == bool(code)

@@ -59,10 +59,11 @@ class ResourceQuotaStatus(ApiStruct, frozen=True, kw_only=True):
 
 
 class Unsynced(ApiStruct, frozen=True, kw_only=True):
-    """What Git adds to some `workloads` of a quota beyond the snapshot. It counts as used, and has no pods."""
+    """What Git adds to the workloads of a quota beyond the snapshot. It counts as used, and has no pods."""
 
     used: ResourceMap = {}
-    workloads: tuple[str, ...] = ()
+    easier_rollouts: tuple[str, ...] = ()
+    """The workloads whose rollouts will need less room than the snapshot suggests."""
 
 
 class ResourceQuota(ApiStruct, frozen=True, kw_only=True):

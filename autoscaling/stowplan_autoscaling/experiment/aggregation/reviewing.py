@@ -10,7 +10,7 @@ import msgspec
 
 from stowplan_autoscaling.diff.exercised import is_exercised
 from stowplan_autoscaling.diff.view import diff_of, with_workloads
-from stowplan_autoscaling.experiment.checks.scaled_jobs import read_deleted_jobs
+from stowplan_autoscaling.experiment.checks.scaled_jobs import read_side_effects
 from stowplan_autoscaling.experiment.comparison import (
     SCHEMA,
     CandidateReport,
@@ -52,7 +52,7 @@ def review_of(plan: Plan, changed: Mapping[str, Changes]) -> Review | None:
         return None
     findings = tuple(finding for each in candidates for finding in _static_findings(plan, each))
     diffs = {name: diff_of(changes.records) for name, changes in changed.items()}
-    slowed = tuple(effect for effect in read_deleted_jobs(plan.source) if effect.candidate in changed)
+    slowed = tuple(effect for effect in read_side_effects(plan.source) if effect.candidate in changed)
     unapplied = sum(map(count_edits, diffs.values()))
     checks: dict[str, tuple[CheckReport, ...]] = dict.fromkeys(changed, (CheckReport(name="cluster"),))
     if len(candidates) > 1 or not candidates[0].diff:

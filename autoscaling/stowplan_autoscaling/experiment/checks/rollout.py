@@ -263,9 +263,8 @@ def _affected(after: Releases, changed: Sequence[str], scopes: Collection[str]) 
     with_quota = {quota.namespace for quota in after.loaded.of("ResourceQuota")}
     namespaces = {after.workloads[name].namespace for name in edited} & with_quota
     namespaces.update(scopes)
-    # The next rollout of these has other replicas or sizes than the snapshot's.
     quotas = map(typed_object, after.loaded.of("ResourceQuota"))
-    unsynced = {name for quota in quotas for name in quota.unsynced.workloads} if edited else set()
+    unsynced = {name for quota in quotas for name in quota.unsynced.easier_rollouts}
 
     def risk(workload: Manifest) -> tuple[bool, bool, bool, int]:
         requests = pod_requests(pod_of({}, template_of(workload)["spec"]), use_status=False, pod_level=True)

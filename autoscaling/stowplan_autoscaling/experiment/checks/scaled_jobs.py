@@ -19,8 +19,8 @@ from stowplan_autoscaling.loading.owners import controller_in, dig
 from stowplan_autoscaling.results.review import StaticFinding
 from stowplan_autoscaling.spec.errors import some_of
 
-DELETED_JOBS_FILE: Final = "data/deleted-jobs.json"
-"""The findings are stored beside the Simulation, because a replay begins without the Jobs that run today."""
+SIDE_EFFECTS_FILE: Final = "data/deleted-jobs.json"
+"""The side effects that no run shows are stored beside the Simulation: these Jobs, and limits that are set back."""
 
 
 def deleted_jobs(edits: Iterable[ObjectEdit], cluster: Sequence[Object], candidate: str) -> Iterator[StaticFinding]:
@@ -46,10 +46,10 @@ def deleted_jobs(edits: Iterable[ObjectEdit], cluster: Sequence[Object], candida
             )
 
 
-def read_deleted_jobs(source: str) -> tuple[StaticFinding, ...]:
+def read_side_effects(source: str) -> tuple[StaticFinding, ...]:
     """Return the findings that are stored beside a Simulation file, if there are any."""
     try:
-        data = (Path(source).parent / DELETED_JOBS_FILE).read_bytes()
+        data = (Path(source).parent / SIDE_EFFECTS_FILE).read_bytes()
         return msgspec.json.decode(data, type=tuple[StaticFinding, ...])
     except (OSError, msgspec.DecodeError):
         return ()

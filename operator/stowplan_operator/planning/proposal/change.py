@@ -41,7 +41,7 @@ from .manifest_files import Files, read_side
 from .mistakes import refuse_mistakes
 from .namespaces import Namespaces, set_namespace
 from .renames import under_old_names
-from .reverted_limits import has_new_image, memory_limits, reverted_limits
+from .reverted_limits import has_new_template, memory_limits, reverted_limits
 from .review import entries_in_cluster, gaps_of
 from .stored import as_applied, stored_edits, with_withheld_sizes
 
@@ -303,12 +303,12 @@ class ProposedChange:
 
     @property
     def may_revert_limits(self) -> bool:
-        """Return whether a manifest with a memory limit gets a new image, which no run applies."""
+        """Return whether a manifest with a memory limit gets a new pod template, which no run applies."""
         edits = (entry.pair for entry in self._entries if not entry.is_simulated)
-        return any(has_new_image(edit) and memory_limits(edit.latest) for edit in edits)
+        return any(has_new_template(edit) and memory_limits(edit.latest) for edit in edits)
 
     def check_releases(self, cluster: Sequence[Object], recorded: RecordedUse) -> None:
-        """Add a side effect for each limit that a new image sets back below its usage. Raises as `recorded` does."""
+        """Add a side effect for each limit that a release sets back below its usage. Raises as `recorded` does."""
         for live, manifest in self._newer_base(cluster).releases():
             self.side_effects += reverted_limits(live, manifest, recorded)
 

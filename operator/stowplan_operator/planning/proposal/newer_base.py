@@ -22,7 +22,7 @@ from stowplan_autoscaling.inputs.hooks import is_idle_hook
 from stowplan_autoscaling.inputs.keys import REPLICATED, Key
 from stowplan_autoscaling.inputs.leaves import changed_leaves
 from stowplan_autoscaling.inputs.replica_bounds import SCALER_GROUPS
-from stowplan_autoscaling.loading.changed_fields import changed_fields
+from stowplan_autoscaling.loading.changed_fields import changed_fields, is_lower
 from stowplan_autoscaling.loading.manifests import FROM_BASE, RECORDED_SPEC, Files, Manifests
 from stowplan_autoscaling.loading.owners import at, entries, image_names, put, template_in
 from stowplan_autoscaling.loading.typed import check_manifest
@@ -32,7 +32,7 @@ from stowplan_operator.snapshot.redaction import redact
 
 from .base import is_read, three_way_merged
 from .quota_growth import Growth, Pods, with_growth
-from .reverted_limits import has_new_image
+from .reverted_limits import has_new_template
 from .server_fields import with_server_fields
 from .sizes import CONTAINER_LISTS, REPLICAS, amounts_of, containers_in, in_milli, sizes_of
 
@@ -55,7 +55,7 @@ class NewerBase:
 
     def __init__(self, cluster: Sequence[Object], base: Sequence[Object], changes: Sequence[Entry]) -> None:
         self._cluster = cluster
-        self._live = {key_of(value): value for value in cluster}
+        self._live = {_real_key(value): value for value in cluster}
         self._versions: dict[Key, list[Object]] = defaultdict(list)
         for value in base:
             self._versions[_key(value)].append(value)
@@ -67,7 +67,7 @@ class NewerBase:
 
     def baseline(self, edits: Sequence[ObjectEdit], recorded: RecordedUse) -> list[Object]:
         """Return the cluster's objects with the policies and classes of the base. A run applies the `edits`."""
-        objects = self._with_newer_objects([self._as_in_base(value) for value in self._cluster], edits)
+        objects = self._with_newer_objects([self._as_in_base(value, recorded) for value in self._cluster], edits)
         for place, value in enumerate(objects):
             if value["kind"] == "ResourceQuota" and (namespace := key_of(value).namespace) in self._namespaces:
                 growth = list(self._growth_of_others(namespace, recorded))
@@ -98,9 +98,9 @@ class NewerBase:
         return found
 
     def releases(self) -> Iterator[tuple[Object, Object]]:
-        """Yield the cluster's and the new version of each workload that gets a new image, and no new size."""
+        """Yield the cluster's and the new version of each workload that gets a new pod template, and no new size."""
         for key, edit in self._edits.items():
-            is_release = has_new_image(edit) and key in self._live and key not in self._resized
+            is_release = has_new_template(edit) and key in self._live and key not in self._resized
             if is_release and self._is_deployed(key):
                 yield self._live[key], edit.latest
 
@@ -146,7 +146,7 @@ class NewerBase:
             if applies and key not in present and self._is_clear(key):
                 yield put(redact(deepcopy(first)), ("metadata", "annotations", FROM_BASE), "true")
 
-    def _as_in_base(self, live: Object) -> Object:
+    def _as_in_base(self, live: Object, recorded: RecordedUse) -> Object:
         """Return a policy as the base has edited it, if it can affect the change, and any other object as it is."""
         if live["kind"] not in _POLICIES or (key := key_of(live)) not in self._versions:
             return live
@@ -160,6 +160,9 @@ class NewerBase:
             old, new, present = (at(version, "spec", "hard") for version in (edit.old, edit.new, live))
             hard = {name: amount for name, amount in old.items() if new.get(name) == amount}
             hard |= {name: amount for name, amount in present.items() if old.get(name) != new.get(name)}
+            if any(self._growth_of_others(key.namespace, recorded)):
+                # A merged raise made room for these pods, so the change may take it away again.
+                hard |= {name: old[name] for name in old.keys() & hard.keys() if is_lower(hard[name], old[name])}
             spec = spec | {"hard": hard}
         edited = live | {"spec": spec}
         leaves = changed_fields(live, edited)
@@ -252,7 +255,8 @@ class NewerBase:
             before, after = _replicas_of(live), self._synced_replicas(key, recorded)
             if (is_resized or before != after) and self._is_deployed(key):
                 old, new = (at(template_in(version), "spec") for version in (live or written, written))
-                yield Growth(key, Pods(old, before), Pods(three_way_merged(old, None, new), after))
+                needs_no_surge = _may_stop_a_pod(written, after) and not _may_stop_a_pod(written, before)
+                yield Growth(key, Pods(old, before), Pods(three_way_merged(old, None, new), after), needs_no_surge)
 
     def _predecessor(self, written: Object) -> Object | None:
         """Return the cluster's workload that the base has renamed to this one, if there is one."""
@@ -278,9 +282,21 @@ def _replicas_of(live: Object | None) -> int:
     return int(amounts_of(live)[REPLICAS])
 
 
+def _may_stop_a_pod(workload: Object, replicas: int) -> bool:
+    """Return whether a rollout may stop an old pod first. A percentage of maxUnavailable is rounded down."""
+    allowed = str(at(workload, "spec", "strategy", "rollingUpdate").get("maxUnavailable", "25%"))
+    percentage = re.fullmatch(r"(\d+)%", allowed)
+    return int(percentage[1]) * replicas >= 100 if percentage else allowed != "0"
+
+
+def _real_key(value: Object) -> Key:
+    """Return an object's key with its own kind. In a run, a Rollout has the key of a Deployment."""
+    return key_of(value)._replace(kind=value["kind"])
+
+
 def _workload_of(value: Object) -> Key:
     """Return the key of a workload, or of an autoscaler's target."""
-    key, target = key_of(value), at(value, "spec", "scaleTargetRef")
+    key, target = _real_key(value), at(value, "spec", "scaleTargetRef")
     return Key(str(target.get("kind") or "Deployment"), key.namespace, str(target.get("name"))) if target else key
 
 

@@ -1,4 +1,4 @@
-"""Find the memory limits that were raised in the cluster, and that the manifest of a new image sets back."""
+"""Find the memory limits that were raised in the cluster, and that the manifest of a release sets back."""
 
 from __future__ import annotations
 
@@ -6,10 +6,11 @@ from collections.abc import Iterator
 from math import ceil
 from typing import TYPE_CHECKING
 
-from stowplan_autoscaling.edits.edit import ObjectEdit
+from stowplan_autoscaling.edits.edit import ObjectEdit, written_key
 from stowplan_autoscaling.fitting.directory import PROPOSED
-from stowplan_autoscaling.fitting.snapshot import Object, dig, key_of
+from stowplan_autoscaling.fitting.snapshot import Object, dig
 from stowplan_autoscaling.loading.changed_fields import is_lower
+from stowplan_autoscaling.loading.owners import template_in
 from stowplan_autoscaling.results.review import StaticFinding
 from stowplan_scheduler.quantity import NANOS, parse_quantity
 
@@ -19,12 +20,11 @@ if TYPE_CHECKING:
     from stowplan_operator.planning.recorded_use import RecordedUse
 
 
-def has_new_image(edit: ObjectEdit) -> bool:
-    """Return whether an edit gives a workload another image."""
+def has_new_template(edit: ObjectEdit) -> bool:
+    """Return whether an edit gives a workload another pod template, as a new image or variable does."""
     if edit.old is None or edit.new is None:
         return False
-    old, new = ([own.get("image") for own in containers_in(version).values()] for version in (edit.old, edit.new))
-    return old != new
+    return template_in(edit.old) != template_in(edit.new)
 
 
 def memory_limits(workload: Object) -> dict[str, str]:
@@ -35,7 +35,7 @@ def memory_limits(workload: Object) -> dict[str, str]:
 
 def reverted_limits(live: Object, manifest: Object, recorded: RecordedUse) -> Iterator[StaticFinding]:
     """Yield a side effect for each limit of a manifest that is below the cluster's, and below the recorded usage."""
-    key, present = key_of(live), memory_limits(live)
+    key, present = written_key(manifest), memory_limits(live)
     for container, limit in memory_limits(manifest).items():
         if not is_lower(limit, present.get(container)):
             continue
@@ -43,7 +43,7 @@ def reverted_limits(live: Object, manifest: Object, recorded: RecordedUse) -> It
         if used > parse_quantity(limit) / NANOS:
             cut = f"the memory limit of {key} from {present.get(container, 'none')} to {limit}"
             fix = "give the manifest the limit that the cluster has"
-            why = f"Container {container} used {ceil(used / 2**20)}Mi, so it may be OOM-killed."
+            why = f"Container {container} of {key} used {ceil(used / 2**20)}Mi, so it may be OOM-killed."
             yield StaticFinding(
                 candidate=PROPOSED,
                 check="apply",
