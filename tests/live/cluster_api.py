@@ -102,10 +102,6 @@ class Fleet:
         change = {"spec": {"template": {"spec": {"infrastructureRef": {"name": "second"}}}}}
         sure(self._api.patch(_head(API_VERSION, "MachineDeployment", name), change))
 
-    def pause(self, *, paused: bool) -> None:
-        """While the Cluster is paused, Cluster API creates and deletes nothing."""
-        sure(self._api.patch(_head(API_VERSION, "Cluster", CLUSTER), {"spec": {"paused": paused}}))
-
     def replicas(self, name: str) -> int:
         return sure(self._api.read(_head(API_VERSION, "MachineDeployment", name)))["spec"]["replicas"]
 

@@ -97,7 +97,8 @@ def test_the_drained_machine_goes_and_not_the_one_that_cluster_api_would_choose(
 def test_a_slow_cluster_api_and_a_restart_cost_no_second_machine(bench, fleet, operator, until):
     create_pool(bench, fleet, "slow", 3, min=2, disruption=NEVER)
     until(lambda: ready(bench, "slow") == 3, "three nodes are ready")
-    fleet.pause(paused=True)
+    # A paused Cluster or MachineDeployment would stop the pool too.
+    bench.kubectl("annotate", "machinesets", "--all", "--namespace", FLEET, "cluster.x-k8s.io/paused=")
     bench.kubectl("wait", "machinesets", "--all", "--namespace", FLEET, "--for=condition=Paused")
     bench.pools.edit("slow", disruption=AT_ONCE)
     until(lambda: fleet.replicas("slow") == 2, "the replicas are lowered")
@@ -110,7 +111,7 @@ def test_a_slow_cluster_api_and_a_restart_cost_no_second_machine(bench, fleet, o
     assert (marked["status"]["nodeRef"]["name"], fleet.replicas("slow")) == (drained, 2)
 
     staying = nodes(bench, "slow") - {drained}
-    fleet.pause(paused=False)
+    bench.kubectl("annotate", "machinesets", "--all", "--namespace", FLEET, "cluster.x-k8s.io/paused-")
     until(lambda: len(fleet.machines("slow")) == 2, "the Machine is deleted")
     assert nodes(bench, "slow") == staying
 
