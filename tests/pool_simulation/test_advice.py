@@ -98,3 +98,12 @@ def test_what_only_mode_recommend_accepts_starts_no_other_pool(mode, spec):
     world.pool(mode=mode, min=3, **spec)
     world.run(MINUTE)
     assert (world.report().stopped.reason, world.writes) == ("Invalid", [])
+
+
+def test_an_attached_gpu_is_billed_on_the_nodes_that_have_it():
+    plain = {"labels": {TYPE: "n1-standard-4"}, "amounts": {"memory": "15Gi"}}
+    with_gpu = plain | {"amounts": {"memory": "15Gi", GPU: "1"}}
+    world = advised([with_gpu, with_gpu, plain])
+    world.workload("train", 1, gpus=1)
+    figures = figures_of(world)
+    assert (figures.cost, figures.savings) == pytest.approx((3 * 0.19 + 2 * 0.35, -0.54), rel=0.05)

@@ -18,7 +18,6 @@ from stowplan_autoscaling.prices import NO_PRICES
 from stowplan_autoscaling.spec.cluster import Taint
 from stowplan_autoscaling.spec.errors import field_error
 from stowplan_autoscaling.spec.node_pools import InstanceType
-from stowplan_autoscaling.spec.simulation import SimulationSpec
 from stowplan_autoscaling.supply.loops.pool_rules import may_leave, removes
 from stowplan_autoscaling.supply.own_pools.pool import PoolState
 from stowplan_autoscaling.supply.pools import (
@@ -32,7 +31,7 @@ from stowplan_operator.resources.node_pool import KIND, KWOK, RECOMMEND, SCALE, 
 from stowplan_scheduler.objects import Node
 
 from .from_nodes import completed, selects, with_usable_offers
-from .prices import NodePrices, manifest_of
+from .prices import NO_AUTOSCALER, NodePrices, manifest_of
 from .report import INVALID, MODE_NOT_ALLOWED, TARGET_NOT_ALLOWED, PoolError
 from .settings import PoolSettings
 
@@ -125,7 +124,7 @@ def _resolved(name: str, spec: Mapping[str, Any], nodes: list[Node]) -> tuple[No
     _check_mode(parsed)
     samples = _sample_nodes(full, nodes)
     # Without a simulated autoscaler: min (Cluster Autoscaler) and limits (Karpenter) are both supported here.
-    alone = SimulationSpec.model_validate({"duration": "1h", "cluster": {}, "supply": {"none": {}}}).model_copy(
+    alone = NO_AUTOSCALER.model_copy(
         update={"provider": parsed.provider, "node_pools": (simulated,), "instance_types": machines}
     )
     try:

@@ -10,6 +10,7 @@ from typing import Final
 from stowplan_autoscaling.prices.rates import family_of_type
 from stowplan_autoscaling.spec.node_pools import InstanceType
 from stowplan_autoscaling.supply.own_pools.groups import GPU, NodeKind, kind_of
+from stowplan_autoscaling.supply.own_pools.peers import usual_node
 from stowplan_autoscaling.supply.pools import (
     ARCH_LABEL,
     CAPACITY_TYPE_LABEL,
@@ -70,11 +71,14 @@ def with_usable_offers(pool: Pool, spec: NodePoolSpec, nodes: Sequence[Node], pr
     follows_nodes = spec.capacity_types == (ON_DEMAND,) and (not spec.machines or running == [SPOT])
     if spec.machines and capacity_type_of(spec.node_selector) != SPOT:
         running.append(ON_DEMAND)
+    members = [node for node in nodes if selects(pool.name, spec, node)]
     types, selected = [], []
     for machine in pool.types:
         capacity_types = running if follows_nodes else sorted({offer.capacity_type for offer in machine.offers})
         places = [(zone, capacity_type) for zone in zones for capacity_type in capacity_types]
-        offers = tuple(Offer(*place, prices.of(machine.name, *place)) for place in places)
+        peers = [node for node in members if node.metadata.labels.get(INSTANCE_TYPE_LABEL) == machine.name]
+        usual = usual_node(peers, {}) if peers else None
+        offers = tuple(Offer(*place, prices.of(machine.name, *place, usual)) for place in places)
         types.append(replace(machine, offers=offers))
         if matching := tuple(offer for offer in offers if _is_selected(pool, spec, machine, offer)):
             selected.append(replace(machine, offers=matching))

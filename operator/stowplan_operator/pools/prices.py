@@ -4,16 +4,22 @@ from __future__ import annotations
 
 from collections.abc import Sequence
 from statistics import median
+from typing import Final
 
 import msgspec
 
 from stowplan_autoscaling.loading.manifests import Manifest
-from stowplan_autoscaling.loading.pools.instance_types import InstanceTypes
+from stowplan_autoscaling.loading.pools.instance_types import Catalog, InstanceTypes
+from stowplan_autoscaling.prices import NO_PRICES
 from stowplan_autoscaling.prices.generic import estimated_price
+from stowplan_autoscaling.prices.rates import family_of_type
+from stowplan_autoscaling.spec.simulation import SimulationSpec
 from stowplan_autoscaling.supply.own_pools.groups import NodeKind, PoolGroups, kind_of
 from stowplan_autoscaling.supply.pools import ON_DEMAND, SPOT
 from stowplan_operator.resources.node_pool import NodePoolSpec
 from stowplan_scheduler.objects import Node
+
+NO_AUTOSCALER: Final = SimulationSpec.model_validate({"duration": "1h", "cluster": {}, "supply": {"none": {}}})
 
 
 class NodePrices:
@@ -24,6 +30,9 @@ class NodePrices:
 
     def __init__(self, spec: NodePoolSpec, types: InstanceTypes) -> None:
         self._types = types
+        self._unlisted = InstanceTypes(
+            NO_AUTOSCALER.model_copy(update={"provider": spec.provider}), Catalog(), NO_PRICES, ()
+        )
         self._is_all_spot = spec.capacity_types == (SPOT,)
         self._known: dict[NodeKind, float] = {}
         self._by_node: dict[str, tuple[Node, float]] = {}
@@ -55,14 +64,17 @@ class NodePrices:
         return self._known[kind]
 
     def of(self, name: str, zone: str, capacity_type: str, node: Node | None = None) -> float:
-        """Return the price of an instance type. `node` gives the size of a type that the pool does not list."""
+        """Return the price of an instance type. `node` shows the size of an unlisted type, and attached GPUs."""
         types = self._types
         stated = types.price(name, zone, capacity_type)
         if stated is not None:
             return stated
         self.estimated.add(name)
-        estimate = types.estimate(name, zone, capacity_type, None if node is None else manifest_of(node)) or 0.0
-        if not self._stated or types.price(name, zone, ON_DEMAND) is not None:
+        family, has_price = family_of_type(name), types.price(name, zone, ON_DEMAND) is not None
+        takes_gpus = family is not None and family.per_gpu and not family.gpu_model
+        source = self._unlisted if takes_gpus and node is not None and not has_price else types
+        estimate = source.estimate(name, zone, capacity_type, None if node is None else manifest_of(node)) or 0.0
+        if not self._stated or has_price:
             return estimate
         ratios = [
             (machine.price or 0.0) / estimated_price(types.hardware(machine.name), zone) for machine in self._stated

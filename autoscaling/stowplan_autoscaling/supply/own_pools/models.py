@@ -1,4 +1,4 @@
-"""The models of a pool's new nodes, kept up to date as its nodes come and go."""
+"""The models of a pool's new nodes, kept up to date as nodes are added and removed."""
 
 from __future__ import annotations
 
