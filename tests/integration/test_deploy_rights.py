@@ -20,6 +20,7 @@ from deploy.manifests import OWN_NAMESPACE, documents, grants
 from integration.accounts import api_of, kubeconfig_of
 from integration.control_plane import API_SERVER, CONTROLLER_MANAGER, ControlPlane
 from integration.crd_cases import BASES
+from integration.crds import schemaless
 from integration.kube_api import KubeApi, Manifest, sure
 from integration.kubectl import Kubectl
 from integration.operator_process import OperatorProcess, Profiles
@@ -207,6 +208,7 @@ def test_an_operator_uses_every_right_of_its_roles_and_asks_for_no_other(
         closing(plane.api) as api,
         OperatorProcess(plane, tmp_path, kubeconfig=kubeconfig, options=options) as operator,
     ):
+        sure(api.create(schemaless("scheduling.x-k8s.io/v1alpha1", "PodGroup")))
         operator.wait_acting()
         profiles = Profiles(api)
         for kind in (NODE_POOL, SIMULATION):
@@ -232,6 +234,10 @@ def test_an_operator_uses_every_right_of_its_roles_and_asks_for_no_other(
         sure(api.create({"apiVersion": "coordination.k8s.io/v1", "kind": "Lease", "metadata": meta, "spec": {}}))
         profiles.delete("deployed")
         operator.until(lambda: worker_objects(api) == set(), "nothing is left of the group")
+        operator.until(
+            lambda: any(use[2:4] == ("podgroups", "watch") for use in audit.used(OPERATOR_ACCOUNT)),
+            "pools watch PodGroups",
+        )
         assert operator.stop() == 0
     assert audit.denied(OPERATOR_ACCOUNT) == set()
     used = audit.used(OPERATOR_ACCOUNT)
