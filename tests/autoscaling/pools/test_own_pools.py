@@ -7,6 +7,7 @@ from autoscaling.pools.objects import dumped, node_pool
 from stowplan_autoscaling.inputs import InputError
 from stowplan_autoscaling.loading.load import load_simulation
 from stowplan_autoscaling.results import NodeRecord
+from stowplan_autoscaling.supply.loops import scale_down_drain
 from support.eks_dump import Dump, workload
 from support.simulations import write
 
@@ -100,3 +101,17 @@ def test_a_pool_that_is_only_a_name_changes_no_node(tmp_path, spec):
     loaded = load(tmp_path, dumped(node_pool()), change=[own(name="apps") | {"spec": spec}])
     assert [pool.operation for pool in loaded.pools] == [None]
     assert any("is in mode Recommend" in warning for warning in loaded.warnings)
+
+
+def test_a_drain_leaves_the_pod_of_a_daemon_set_to_end_with_its_node(tmp_path, monkeypatch):
+    evicted, evict = [], scale_down_drain.evict
+
+    def noted(server, key, *more, **options):
+        evicted.append(key)
+        return evict(server, key, *more, **options)
+
+    monkeypatch.setattr(scale_down_drain, "evict", noted)
+    logs = workload("DaemonSet", "logs", 0, cpu="50m")
+    del logs["spec"]["replicas"]
+    assert nodes_left(play(tmp_path, simulation(dumped(own()), logs, replicas=2))) == 1
+    assert ["/web-" in key for key in evicted] == [True]
