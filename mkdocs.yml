@@ -142,7 +142,7 @@ nav:
     - Sizing: docs/reference/rules/sizing.md
     - Queue workers: docs/reference/rules/queues.md
     - Monthly cost: docs/reference/rules/monthly-cost.md
-    - The small run: docs/reference/rules/small-run.md
+    - A run of the changed workloads: docs/reference/rules/small-run.md
     - One-off pods: docs/reference/rules/one-off-pods.md
   - Files and results:
     - Simulations and results: docs/reference/simulation.md
