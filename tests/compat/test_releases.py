@@ -394,6 +394,24 @@ def test_a_stored_recording_keeps_its_usual_peak(tmp_path):
     assert result.exit_code == 3, result.output
 
 
+def test_stored_checks_and_the_choice_of_a_cost_open_whole():
+    with tarfile.open(HERE / "0.13.0.tar.gz") as archive:
+        text = archive.extractfile("checks-0.13/comparison.json").read()
+    opened = json.loads(msgspec.json.encode(read_comparison(text)))
+    assert opened["candidates"][1]["outcome"]["checks"]
+    assert opened["candidates"][1]["costChoice"]
+    assert_keeps(opened, json.loads(text))
+
+
+@pytest.mark.slow
+def test_a_stored_recording_keeps_its_short_history(tmp_path):
+    with tarfile.open(HERE / "0.13.0.tar.gz") as archive:
+        archive.extractall(tmp_path, filter="data")
+    question = ("--snapshot", tmp_path / "short-0.13.stowplan", "--set", "deploy/web:replicas=2", "--seeds", "1")
+    printed = stowplan("plan", "--quick", *question, "--results", tmp_path / "checks-0.13", "-j1", "--no-report")
+    assert printed.startswith("Caution")
+
+
 def test_a_stored_drill_opens(tmp_path):
     with tarfile.open(HERE / "0.2.0.tar.gz") as archive:
         archive.extractall(tmp_path, filter="data")
