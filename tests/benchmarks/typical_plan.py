@@ -37,6 +37,7 @@ from benchmarks.job_day import write_job_day
 from benchmarks.run_turns import ROOT, compile_tree, export, take_turns
 from benchmarks.typical_cluster import TypicalCluster, aws_catalog
 from benchmarks.typical_history import write_open_metrics, write_simulation
+from benchmarks.typical_recording import write_quiet_day
 from stowplan_autoscaling.fitting.output import timestamp
 from support.prometheus import serving
 
@@ -45,6 +46,7 @@ SIZES = {
     "typical": {},
     "large": {"scale": 10, "from_hour": 9, "hours": 0.5},
     "day": {"from_hour": 0, "hours": 24},
+    "weeks": {"from_hour": 0, "hours": 24},
     "jobs": {"scale": 0.04, "from_hour": 0, "hours": 24},
 }
 """How each generated cluster differs from the one that the options describe."""
@@ -138,6 +140,8 @@ ROWS = {
     "day-quick": Row("one HPA, --quick", "day", f"plan --quick --set {TARGET}", seeds=""),
     "day-harm": Row("a maximum that is too low, --quick", "day", "plan --quick --set hpa/web-003:max=21", seeds=""),
     "day-price": Row("a small price, --quick", "day", "plan --quick --set deploy/svc-003:cpu=-20%", seeds=""),
+    "peak": Row("one HPA, --quick", "weeks", f"plan --quick --set {TARGET}", seeds=""),
+    "no-peak": Row("the same with --no-peak", "weeks", f"plan --quick --no-peak --set {TARGET}", seeds=""),
     "jobs": Row(f"plan, a day with {JOBS_A_DAY:,} Jobs", "jobs", "plan"),
 }
 DEFAULT_ROWS = ("large-second", "large-drill", "example-second", "plan", "jobs")
@@ -213,6 +217,8 @@ def input_options(name: str, options: argparse.Namespace, folder: Path, oldest: 
     if not given and not recording.exists():
         if name == "jobs":
             write_job_day(cluster, JOBS_A_DAY, recording)
+        elif name == "weeks":
+            write_quiet_day(cluster, recording)
         else:
             record(cluster, recording)
     return ["--snapshot", recording, "--catalog", options.catalog or folder / name / "catalog.csv"]
@@ -311,7 +317,7 @@ def main(arguments: Sequence[str] | None = None) -> int:
     parser.add_argument("--seed", type=int, default=1)
     parser.add_argument("--cores", default="8,16", help="instance sizes of the pools; with 2,4,8 the nodes double")
     parser.add_argument("--autoscaler", choices=("karpenter", "cluster-autoscaler"), default="karpenter")
-    parser.add_argument("--baseline", default="506bf8d2", help="a commit, a checkout or none; default: release 0.11.0")
+    parser.add_argument("--baseline", default="057cf21c", help="a commit, a checkout or none; default: release 0.13.0")
     parser.add_argument("--only", choices=ROWS, action="append", help=f"default: {', '.join(DEFAULT_ROWS)}")
     for name in SIZES:
         parser.add_argument(f"--{name}", metavar="RECORDING", type=Path, help="an existing recording of that cluster")

@@ -7,6 +7,7 @@ import numpy as np
 
 from benchmarks.typical_cluster import MIB, MIDNIGHT, SIDECAR
 from benchmarks.typical_history import history_of, repeating
+from stowplan_autoscaling.experiment.peak.levels import STEP, TWO_WEEKS, WEEK
 from stowplan_autoscaling.fitting import History, Series, Signal
 from stowplan_autoscaling.fitting.history import multiples
 from stowplan_autoscaling.fitting.lookback.reducing import LongHistory
@@ -16,6 +17,7 @@ from stowplan_operator.recording import Contents, Days, Usage, write_recording
 from stowplan_operator.snapshot.writing import SnapshotResult
 
 RATE_WINDOW = 300
+BUSIER = 1.3
 
 
 def write_weeks(cluster, path):
@@ -31,6 +33,42 @@ def write_weeks(cluster, path):
     )
     with path.open("wb") as file:
         write_recording(contents, file)
+
+
+def write_quiet_day(cluster, path):
+    """Write a window whose earlier days were busier, so that a plan has to replay the usual peak too."""
+    contents = Contents(
+        taken=cluster.end,
+        objects=cluster.objects,
+        listing=SnapshotResult(),
+        histories=[history_of(cluster)],
+        usage=None,
+        levels=_two_weeks(cluster),
+        is_generated=True,
+    )
+    with path.open("wb") as file:
+        write_recording(contents, file)
+
+
+def _two_weeks(cluster):
+    """Return the CPU, memory and replicas that `read_weeks` would."""
+    start, end = cluster.end - TWO_WEEKS, cluster.end
+    times, hours = multiples(STEP, start, end), multiples(HOUR, start, end)
+    minutes, hourly = (((stamps - MIDNIGHT) % WEEK // 60).astype(int) for stamps in (times, hours))
+    signals = defaultdict(list)
+    for workload in cluster.workloads:
+        owner = {"namespace": workload.namespace, "owner_kind": workload.kind, "owner_name": workload.name}
+        cores = workload.cores[minutes] * np.where(times < cluster.start, BUSIER, 1)
+        if workload.kind == "DaemonSet":
+            cores *= len(cluster.nodes)
+        else:
+            signal = Signal.DEPLOYMENT_REPLICAS if workload.kind == "Deployment" else Signal.STATEFULSET_REPLICAS
+            labels = {"namespace": workload.namespace, workload.kind.lower(): workload.name}
+            signals[signal].append(Series(labels, hours, workload.replicas[hourly].astype(float)))
+        signals[Signal.CPU].append(Series(owner, times, cores.round(4)))
+        for name, (_, memory) in workload.containers.items():
+            signals[Signal.LARGEST_MEMORY].append(Series(owner | {"container": name}, hours, memory[hourly].round()))
+    return History(start=start, end=end, step=STEP, coarse_step=HOUR, rate_window=RATE_WINDOW, signals=signals)
 
 
 def _day(cluster, end):
