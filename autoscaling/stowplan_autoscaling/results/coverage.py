@@ -22,6 +22,8 @@ class GapReport(ReportPart, frozen=True, kw_only=True):
     candidates: tuple[str, ...] = ()
     finding: Finding | None = None
     """The fault of the cluster that causes it, if there is one."""
+    is_minor: bool = False
+    """Whether it concerns under 1% of the cluster, and no change touches that part."""
 
     @property
     def text(self) -> str:
@@ -65,6 +67,11 @@ class Coverage(ReportPart, frozen=True, kw_only=True):
     fit: tuple[BacktestFigure, ...] = ()
     gaps: tuple[GapReport, ...] = ()
     warnings: tuple[str, ...] = ()
+
+    @property
+    def notable_gaps(self) -> list[GapReport]:
+        """Return the gaps that an answer shows without --details."""
+        return [gap for gap in self.gaps if not gap.is_minor]
 
     def gaps_of(self, candidate: str) -> list[GapReport]:
         """Return the gaps that bear on a candidate's change."""

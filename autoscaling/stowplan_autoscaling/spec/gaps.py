@@ -25,6 +25,12 @@ class SupplyGap(Gap):
     subject: str
 
 
+class NodeGap(Gap):
+    """A gap that concerns only these nodes."""
+
+    nodes: tuple[str, ...]
+
+
 def caused_by(subject: str, gap: Gap) -> SupplyGap:
     """Return a gap with the broken object that causes it."""
     return SupplyGap(**dict(gap), subject=subject)

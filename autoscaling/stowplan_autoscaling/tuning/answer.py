@@ -79,7 +79,7 @@ def remarks_of(report: TuningReport, more_doubts: Sequence[str] = ()) -> list[Bl
     blocks: list[Block] = [Listing("Side effects", report.side_effects)]
     for title, items in notes(report):
         if title == COVERAGE:
-            has_doubts = report.coverage and (report.coverage.gaps or report.coverage.warnings)
+            has_doubts = report.coverage and (report.coverage.notable_gaps or report.coverage.warnings)
             blocks.append(Listing(title, items, is_folded=not has_doubts))
         elif title == LEFT_ALONE:
             blocks.append(Listing(title, items, most=_CHANGES, least=_NOTES))
@@ -92,10 +92,12 @@ def remarks_of(report: TuningReport, more_doubts: Sequence[str] = ()) -> list[Bl
         for change in report.changes
         if not change.is_repair
     ]
+    gaps = report.coverage.gaps if report.coverage else ()
     return [
         *blocks,
         Listing("Not certain", [*doubts, *report.caveats], most=len(doubts) + 1, least=max(len(doubts), 1)),
         Table("Reasons for the savings", _REASONS, savings, is_folded=True),
+        Listing("Minor gaps", [sentence(gap.reason, gap.remedy) for gap in gaps if gap.is_minor], is_folded=True),
         Listing("Evidence", _evidence(report), is_folded=True),
     ]
 

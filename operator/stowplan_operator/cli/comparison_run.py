@@ -9,14 +9,13 @@ from collections.abc import Iterator, Sequence
 from contextlib import ExitStack, contextmanager
 from dataclasses import dataclass, replace
 from datetime import UTC, datetime
+from io import StringIO
 from pathlib import Path
 from typing import IO, TYPE_CHECKING
 
 import click
 
 from stowplan_autoscaling.inputs.errors import InputError
-from stowplan_autoscaling.text.blocks import Listing
-from stowplan_autoscaling.text.clauses import sentence
 from stowplan_autoscaling.text.kubectl import UNKNOWN_CONTEXT
 from stowplan_autoscaling.text.one_line import one_line
 from stowplan_operator.planning.driver import answered
@@ -138,7 +137,7 @@ class _Terminal(Listener):
         self.stop = Stop()
         self._warned: set[str] = set()
         self._held: dict[str, str] = {}
-        """The lines of the warnings that the answer may state itself, by their texts."""
+        """The lines of the warnings that the answer may state itself, each with the clause that it would use."""
         self._root = question.results or ""
         self._said: set[str] = set()
         self._early: ComparisonReport | None = None
@@ -259,22 +258,29 @@ class _Terminal(Listener):
             yield self._display
 
     def _warn(self, plan: Plan) -> None:
-        """Print each new warning. Those about the recording wait for the answer, if a person reads that too."""
-        recording = plan.first.spec.recording
-        held = (*recording.notes, *recording.warnings) if recording and self.showing.output == "table" else ()
+        """Print each new warning. Caveats about a real cluster wait for the answer, if a person reads that too."""
+        from stowplan_autoscaling.experiment.confidence.minor_caveats import is_little_frozen
+
+        caveats: dict[str, str] = {}
+        if plan.first.spec.recording is not None and self.showing.output == "table":
+            caveats = _caveats(plan)
+            if plan.first.frozen is not None and is_little_frozen(plan.first):
+                self._warned.add(plan.first.frozen.summary)
         for warning, line in _warning_lines(plan).items():
             if warning not in self._warned:
                 self._warned.add(warning)
-                if warning in held:
-                    self._held[warning] = line
+                if warning in caveats:
+                    self._held[line] = caveats[warning]
                 else:
                     click.echo(line, err=True)
 
     def release_warnings(self, report: ComparisonReport | None = None) -> None:
-        """Print the warnings that have waited, except those that the answer about `report` lists."""
-        shown = _listed(report, self.showing) if report and self._held else set()
-        for warning, line in self._held.items():
-            if sentence(warning) not in shown:
+        """Print the warnings that have waited, except minor ones and those that the answer about `report` states."""
+        screen = _unwrapped(_screen_of(report, self.showing, self._root)) if report and self._held else ""
+        gaps = report.coverage.gaps if report and report.coverage else ()
+        minor = {gap.reason for gap in gaps if gap.is_minor}
+        for line, clause in self._held.items():
+            if clause not in minor and _unwrapped(clause) not in screen:
                 click.echo(line, err=True)
         self._held.clear()
 
@@ -363,6 +369,18 @@ def _warning_lines(plan: Plan) -> dict[str, str]:
     return lines
 
 
+def _caveats(plan: Plan) -> dict[str, str]:
+    """Return the warnings that an answer may state too, each with the clause that it would use."""
+    clauses = {}
+    for loaded in plan.loaded.values():
+        clauses |= {gap.text: gap.reason for gap in loaded.gaps}
+        if recording := loaded.spec.recording:
+            clauses |= {text: text for text in (*recording.notes, *recording.warnings)}
+        if loaded.frozen is not None:
+            clauses[loaded.frozen.summary] = loaded.frozen.summary
+    return clauses
+
+
 def _kept(report: ComparisonReport, root: str) -> str:
     runs = [run for candidate in report.candidates for run in candidate.runs]
     there = sum(run.is_complete for run in runs)
@@ -414,13 +432,21 @@ def _damage(report: ComparisonReport, root: str) -> str:
     return ""
 
 
-def _listed(report: ComparisonReport, showing: Showing) -> set[str]:
-    """Return the items of the lists that the terminal will show of an answer."""
+def _screen_of(report: ComparisonReport, showing: Showing, root: str) -> str:
+    """Return the text that the terminal will show of an answer. It cuts long lists, so their items do not tell."""
     from stowplan_autoscaling.experiment.wording.answer import answer_of
 
-    answer = answer_of(report, details=showing.details)
-    blocks = answer.filled if showing.details else answer.unfolded
-    return {item for block in blocks if isinstance(block, Listing) for item in block.items}
+    from .output.answer import print_answer
+
+    text, asked = StringIO(), _asked(showing, root)
+    answer = answer_of(report, options=asked.options, details=showing.details, asked=asked)
+    print_answer(answer, text, {"results": root}, details=showing.details)
+    return text.getvalue()
+
+
+def _unwrapped(text: str) -> str:
+    """Return a text without its spaces, line breaks and capitals."""
+    return "".join(text.lower().split())
 
 
 def _plan_options(showing: Showing) -> Sequence[str]:

@@ -22,6 +22,7 @@ from stowplan_autoscaling.edits.origins import rollouts_of
 from stowplan_autoscaling.edits.undo import Prediction
 from stowplan_autoscaling.experiment import ComparisonReport, Executor, LocalExecutor, compare, plan_of
 from stowplan_autoscaling.experiment.comparison import COMPARISON_FILE, TABLE_FILE, read_comparison
+from stowplan_autoscaling.experiment.confidence.minor_caveats import notable_warnings
 from stowplan_autoscaling.experiment.executors.runner import Progress
 from stowplan_autoscaling.experiment.plan import FIRST_SEEDS, MOST_SEEDS
 from stowplan_autoscaling.experiment.storage.writing import write_comparison
@@ -79,8 +80,10 @@ def searched(
         plan = plan_of(str(source), third_party=plugins, most_seeds=question.seeds or MOST_SEEDS)
     if question.check_plan is not None:
         question.check_plan(plan)
-    for warning in plan.first.warnings:
-        progress.note(f"warning: {file or source}: {warning}")
+    in_answer = {gap.text for gap in plan.first.gaps}
+    for warning in notable_warnings(plan.first):
+        if warning not in in_answer:
+            progress.note(f"warning: {file or source}: {warning}")
     lookback = None if file else msgspec.json.decode((root / LOOKBACK_FILE).read_bytes(), type=Lookback)
     peak = root / PEAK_FOLDER / SIMULATION_FILE
     executor = question.executor() if question.executor else LocalExecutor(None)

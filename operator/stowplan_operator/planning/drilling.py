@@ -14,6 +14,7 @@ from stowplan_autoscaling.drills.next_step import Asked
 from stowplan_autoscaling.drills.result import DRILLS_FILE
 from stowplan_autoscaling.drills.runs import Runs
 from stowplan_autoscaling.experiment import Executor
+from stowplan_autoscaling.experiment.confidence.minor_caveats import notable_warnings
 from stowplan_autoscaling.experiment.storage.directory import claimed
 from stowplan_autoscaling.fitting.directory import HEADER, SIMULATION_FILE, write_directory
 from stowplan_autoscaling.fitting.output import Output
@@ -95,7 +96,7 @@ def drilled(
         # An earlier answer must not pass for that of drills that fail.
         for name in (DRILLS_FILE, PAGE):
             (root / name).unlink(missing_ok=True)
-        for warning in rehearsal.first.warnings:
+        for warning in notable_warnings(rehearsal.first):
             runs.progress.note(f"warning: {warning}")
         report = rehearsal.run(show=show or runs.progress.note)
         if settings.tries_fixes:

@@ -130,7 +130,8 @@ def _objection(report: ComparisonReport, trial: Trial, backtest_error: int | Non
 def _warnings(report: ComparisonReport) -> list[str]:
     """Return the coverage lines and then the other warnings, because status keeps only the first entries."""
     of_history = report.coverage.warnings if report.coverage else ()
-    return [*coverage_lines(report.coverage), *map(sentence, of_history), *warnings(report)]
+    frozen = [note.sentences for note in report.notes if note.code == "frozen"]
+    return [*coverage_lines(report.coverage), *frozen, *map(sentence, of_history), *warnings(report)]
 
 
 def _predicted(report: ComparisonReport, candidate: str) -> dict[str, float]:

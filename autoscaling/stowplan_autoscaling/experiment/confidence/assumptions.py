@@ -23,6 +23,7 @@ from stowplan_autoscaling.text.terms import Term, field_advice
 
 from .boot_time import boot_time_notes
 from .manifests import manifest_notes
+from .minor_caveats import is_little_frozen
 
 if TYPE_CHECKING:
     from stowplan_autoscaling.experiment.judging.ranking import Bands
@@ -73,9 +74,8 @@ def _general(plan: Plan, bands: Bands, *, is_estimate: bool) -> Iterator[Note]:
         yield _prices(plan, bands)
     if spec.recording is not None and (charges := other_charges(plan.first.objects)):
         yield note("other-charges", f"the cost is that of the nodes alone, without {' or '.join(charges)}")
-    if (frozen := plan.first.frozen) and frozen.is_notable:
-        shares = f"{frozen.cpu_share:.1%} of CPU requests and {frozen.memory_share:.1%} of memory requests"
-        yield note("frozen", f"{shares} are frozen: they keep their replicas in every run", "the warning says why")
+    if plan.first.frozen is not None and not is_little_frozen(plan.first):
+        yield note("frozen", plan.first.frozen.summary)
     placeholders = {name for each in plan.loaded.values() for name in placeholders_of(each)}
     if shrunk := _shrunk_without_load(plan, bands, placeholders):
         no_load = f"no load is modelled for {some_of(shrunk)}, so fewer replicas show no harm"

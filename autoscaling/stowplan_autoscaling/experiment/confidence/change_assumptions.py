@@ -26,6 +26,8 @@ from stowplan_autoscaling.text.terms import Term, field_advice
 from stowplan_scheduler.config import default_configuration
 from stowplan_scheduler.quantity import NANOS, parse_quantity
 
+from .minor_caveats import minor_gaps
+
 if TYPE_CHECKING:
     from stowplan_autoscaling.diff.effects import Changes
     from stowplan_autoscaling.experiment.judging.ranking import Bands
@@ -44,13 +46,14 @@ def change_assumptions(
     about: dict[Note, list[str]] = {}
     for name, change in changes.items():
         loaded = plan.loaded[name]
+        minor = minor_gaps(plan.first, [change])
         costs = (gap for gap in loaded.gaps if gap.code == "cost-incomplete" and not change.is_affected_by(gap))
         for found in (
             *(note("owner", text) for text in owner_assumptions(change)),
             *(note("sidecars", text) for text in sidecar_assumptions(change, loaded)),
             *_no_autoscaler(loaded, runs[name]),
             *_of_groups(plan.first, loaded),
-            *(note(gap.code, gap.reason) for gap in costs),
+            *(note(gap.code, gap.reason) for gap in costs if gap not in minor),
             *(note("weekdays", text) for text in days_seen(change, loaded)),
             *_scheduler(plan.first, loaded),
             *_skipped_rollouts(plan, name),

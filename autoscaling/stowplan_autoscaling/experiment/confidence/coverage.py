@@ -60,6 +60,7 @@ def coverage_of(
     from stowplan_autoscaling.loading.pools.startup_taints import startup_taint_gaps
     from stowplan_autoscaling.loading.queries.limits import limit_gaps
 
+    from .minor_caveats import minor_gaps
     from .unplaced import fault_behind
 
     recording, frozen = plan.first.spec.recording or RecordingSpec(), plan.first.frozen
@@ -114,7 +115,11 @@ def coverage_of(
             for name, change in changes.items()
             if change.is_affected_by(gap) or (change.is_cluster_wide and backtest.displaces_work)
         ]
-    gaps = [report_of(gap, names, fault_behind(gap, plan) if names else None) for gap, names in blocked.items()]
+    minor = minor_gaps(plan.first, changes.values())
+    gaps = [
+        report_of(gap, names, fault_behind(gap, plan)) if names else report_of(gap, is_minor=gap in minor)
+        for gap, names in blocked.items()
+    ]
     replayed = recording.replayed
     return Coverage(
         change=tuple(
@@ -140,7 +145,9 @@ def coverage_of(
     )
 
 
-def report_of(gap: Gap, candidates: Iterable[str] = (), finding: Finding | None = None) -> GapReport:
+def report_of(
+    gap: Gap, candidates: Iterable[str] = (), finding: Finding | None = None, *, is_minor: bool = False
+) -> GapReport:
     """Return a gap as results hold it, with the candidates that it blocks."""
     return GapReport(
         part=gap.part,
@@ -150,6 +157,7 @@ def report_of(gap: Gap, candidates: Iterable[str] = (), finding: Finding | None 
         workloads=gap.workloads,
         candidates=tuple(candidates),
         finding=finding,
+        is_minor=is_minor,
     )
 
 

@@ -88,7 +88,8 @@ def doubt_blocks(report: ComparisonReport, subjects: Sequence[Subject]) -> list[
         shown = [*doubts, "" if parts.is_close(report.backtest) else backtest, *warnings, *premises[:_MOST], scope]
         if premises[_MOST:]:
             shown.append(f"The details list {counted(len(premises) - _MOST, 'more assumption')}.")
-    has_other_gaps = report.coverage is not None and any(not gap.candidates for gap in report.coverage.gaps)
+    gaps = report.coverage.notable_gaps if report.coverage else []
+    has_other_gaps = any(not gap.candidates and sentence(gap.reason) not in shown for gap in gaps)
     if report.seeds and has_other_gaps and not _none_passes(subjects):
         shown.append("Some other parts of the cluster were not simulated. The details name them.")
     basis = [_runs(report), backtest, *doubts, *_lines(subjects, _basis), *premises, scope]

@@ -242,7 +242,7 @@ def _checked(report: ComparisonReport) -> tuple[list[str], list[str]]:
     """Return the sentences on how the figures were made: those for the screen, and those for the details."""
     shown, further = list[str](), list(_method(report))
     coverage = report.coverage
-    (shown if coverage and coverage.gaps else further).extend(parts.coverage_lines(coverage))
+    (shown if coverage and coverage.notable_gaps else further).extend(parts.coverage_lines(coverage))
     for note in parts.notes_of(report):
         (further if note.code in {"usual", "missing-series"} else shown).append(note.sentences)
         if note.code == "missing-series" and coverage is not None:

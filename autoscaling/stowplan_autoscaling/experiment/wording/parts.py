@@ -24,7 +24,6 @@ from stowplan_autoscaling.experiment.judging.stated_cost import (
     cost_by_seed,
 )
 from stowplan_autoscaling.experiment.judging.subject import Subject
-from stowplan_autoscaling.inputs.frozen import LEAST_SHOWN
 from stowplan_autoscaling.inputs.keys import Key
 from stowplan_autoscaling.results.backtest import Backtest
 from stowplan_autoscaling.results.coverage import ChangeCoverage, Coverage
@@ -157,12 +156,12 @@ def is_close(backtest: Backtest | None) -> bool:
 
 
 def coverage_lines(coverage: Coverage | None, *, with_blocking: bool = True) -> list[str]:
-    """Return the coverage as sentences: gaps that bear on a change, the three parts, and other gaps."""
+    """Return the coverage as sentences: gaps that bear on a change, the three parts, and other notable gaps."""
     if coverage is None:
         return []
     is_alone = len(coverage.change) == 1
     blocking, others = [], []
-    for gap in coverage.gaps:
+    for gap in coverage.notable_gaps:
         if gap.candidates:
             label = "Gap" if is_alone else f"Gap ({some_of(gap.candidates)})"
             blocking.append(sentence(f"{label}: {gap.reason}", gap.remedy))
@@ -174,8 +173,6 @@ def coverage_lines(coverage: Coverage | None, *, with_blocking: bool = True) -> 
     load = coverage.load
     # The note on missing series names them too, but is left out if they cost nothing.
     facts = [f"missing series: {some_of(load.missing_series)}"] if load.missing_series else []
-    if load.frozen >= LEAST_SHOWN:
-        facts.insert(0, f"{load.frozen:.1%} of the requests are frozen")
     if load.cpu is not None and load.requests is not None and min(load.cpu, load.requests) < 1:
         facts.insert(0, f"replayed {load.cpu:.0%} of the recorded CPU usage and {load.requests:.0%} of the requests")
     if facts:
@@ -331,9 +328,9 @@ def table_note(report: ComparisonReport) -> str:
 
 
 def warnings(report: ComparisonReport) -> list[str]:
-    """Return each warning that is neither a note nor a gap, with its candidates unless that is all of them."""
+    """Return each warning that is neither a note nor a notable gap, with its candidates unless that is all of them."""
     stated = {clause for found in report.notes for clause in found.clauses}
-    stated.update(gap.text for gap in (report.coverage.gaps if report.coverage else ()))
+    stated.update(gap.text for gap in (report.coverage.notable_gaps if report.coverage else ()))
     return by_candidate({one.name: [text for text in one.warnings if text not in stated] for one in report.candidates})
 
 

@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 import re
-from collections import Counter
+from collections import defaultdict
 from collections.abc import Collection, Iterator, Sequence
 from typing import Final
 
@@ -13,7 +13,7 @@ from stowplan_autoscaling.loading.known import labels_of_node
 from stowplan_autoscaling.loading.manifests import Manifest
 from stowplan_autoscaling.loading.owners import Owners, at, entries, template_of
 from stowplan_autoscaling.spec.errors import some_of
-from stowplan_autoscaling.spec.gaps import new_gap
+from stowplan_autoscaling.spec.gaps import NodeGap, new_gap
 from stowplan_autoscaling.spec.recording import Gap
 
 _LICENSED: Final = re.compile(r"Windows|Red Hat Enterprise Linux|SUSE Linux Enterprise")
@@ -43,9 +43,14 @@ def surcharges_of(node: Manifest) -> list[str]:
 def cost_gaps(objects: Sequence[Manifest], priced: Collection[str]) -> Iterator[Gap]:
     """Yield a gap for each part of the bill for compute that a run leaves out. `priced` are the nodes with a price."""
     nodes = [node for node in objects if node.kind == "Node" and node.dumped]
-    for charge, count in sorted(Counter(charge for node in nodes for charge in surcharges_of(node)).items()):
-        reason = f"the cost leaves out {charge} for {count:,} of {len(nodes):,} nodes, unless your prices include it"
-        yield new_gap("cost-incomplete", reason)
+    charged: defaultdict[str, list[str]] = defaultdict(list)
+    for node in nodes:
+        for charge in surcharges_of(node):
+            charged[charge].append(node.name)
+    for charge, names in sorted(charged.items()):
+        count = f"{len(names):,} of {len(nodes):,} nodes"
+        gap = new_gap("cost-incomplete", f"the cost leaves out {charge} for {count}, unless your prices include it")
+        yield NodeGap(**dict(gap), nodes=tuple(names))
     if virtual := [node for node in nodes if node.name not in priced and is_serverless(labels_of_node(node))]:
         owners, names = Owners(objects), [node.name for node in virtual]
         users = {owners.top(user) for user in objects if any(_is_meant_for(user, node) for node in virtual)}
