@@ -5,6 +5,7 @@ import os
 import re
 import subprocess
 import sys
+import textwrap
 from pathlib import Path
 
 import pytest
@@ -113,6 +114,7 @@ def test_the_file_of_the_readme_is_planned_applied_seen_and_undone(rig, reposito
     commands = [command.replace("deploy/helm/review.yaml", "review.yaml") for command in commands]
     (tmp_path / "deploy").symlink_to(repository / "deploy")
     (planned,) = re.findall(r"^```yaml\n(.*?)^```", readme, re.DOTALL | re.MULTILINE)
+    (first_pool,) = re.findall(r"^    ```yaml\n(.*?)^    ```", readme, re.DOTALL | re.MULTILINE)
     with pod_cluster(rig, None, tmp_path / "cluster") as cluster:
         reader, minor = Reader(cluster, tmp_path), minor_version(cluster.api)
         has_policy = minor >= 36
@@ -130,6 +132,9 @@ def test_the_file_of_the_readme_is_planned_applied_seen_and_undone(rig, reposito
             reader.run(command)
         reader.apply("stowplan-plan/patches/proposed")
         cluster.wait("pack", Ready="True")
+        cluster.kubectl("apply", "-f", "-", stdin=textwrap.dedent(first_pool))
+        reader.run("kubectl wait --for=condition=Ready --timeout=120s spnp/default")
+        assert "Recommend" in reader.run("kubectl get spnp")
         assert "This cluster costs" in reader.run("stowplan plan --no-replay --results today")
 
         if has_policy:
