@@ -259,7 +259,7 @@ study-nights: venv ## adopt the advice of tune --quick for 17 days, about five m
 	@PYTHONPATH=tests $(BIN)/python tests/benchmarks/nights_study.py "$${STOWPLAN_DATA:?see docs/contributing/data.md}/usage/google_2011_jobs.csv.gz" $(ARGS)
 
 .PHONY: study-usage
-study-usage: venv ## the sizing rule of stowplan tune on real usage: docs/accuracy.md (needs STOWPLAN_DATA: docs/contributing/data.md)
+study-usage: venv ## the sizing rule of stowplan tune, and the usual peak, on real usage: docs/accuracy.md (needs STOWPLAN_DATA: docs/contributing/data.md)
 	@$(BIN)/python tests/benchmarks/usage_study.py "$${STOWPLAN_DATA:?see docs/contributing/data.md}/usage/google_2011_jobs.csv.gz"
 
 .PHONY: conformance

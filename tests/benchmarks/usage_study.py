@@ -18,17 +18,18 @@ from stowplan_autoscaling.tuning.sizing import needed
 from stowplan_autoscaling.tuning.usage import cpu_use, memory_use
 
 STEP, DAY, SEEN = 300, 288, 7 * 288
+HELD_OUT = slice(1, None, 2)
 CORES, BYTES = 0.02, 60 * 2**20
 """The trace has percentages of an unknown machine, so one percent is taken to be this much."""
 
 
-def read(path):
-    """Cores and bytes by job and time, of the jobs that the margins were not chosen on."""
+def read(path, which=HELD_OUT):
+    """Cores and bytes by job and time, by default of the jobs that the margins were not chosen on."""
     jobs = defaultdict(list)
     with gzip.open(path, "rt") as file:
         for row in csv.DictReader(file):
             jobs[row["job"]].append((float(row["cpu_percent"]) * CORES, float(row["memory_percent"]) * BYTES))
-    return np.array([jobs[name] for name in sorted(jobs)[1::2]]).transpose(2, 0, 1)
+    return np.array([jobs[name] for name in sorted(jobs)[which]]).transpose(2, 0, 1)
 
 
 def tuned(cpu, memory):
@@ -61,12 +62,22 @@ def table(path):
     }
 
 
+def above_usual_peak(usage):
+    """Return how many jobs later exceed the second-highest daily maximum of their first week by over a tenth."""
+    daily = usage[:, :SEEN].reshape(len(usage), -1, DAY).max(axis=2)
+    usual = np.sort(daily, axis=1)[:, -2]
+    return int((usage[:, SEEN:].max(axis=1) > 1.1 * usual).sum())
+
+
 def main(path):
     print(
         "| requests | cores | memory | CPU use above requests | jobs above their memory request |\n" + "|---" * 5 + "|"
     )
     for name, (cores, size, risk, over) in table(path).items():
         print(f"| {name} | {cores:.1f} | {size / 2**30:.0f} GiB | {risk:.2%} | {over} |")
+    cpu, memory = read(path, slice(None))
+    counts = f"{above_usual_peak(cpu)} in CPU and {above_usual_peak(memory)} in memory"
+    print(f"\nOf all {len(cpu)} jobs, these exceed their usual peak by over a tenth: {counts}.")
 
 
 if __name__ == "__main__":

@@ -9,7 +9,7 @@ from dataclasses import dataclass
 
 from conftest import REPOSITORY
 from live.page import markdown, with_table
-from live.savings import KEPT, TRIALS, Figure, figure_of, noise_of, predict, read_truth, stated_change
+from live.savings import KEPT, TRIALS, Figure, figure_of, noise_of, predict, read_truth
 
 USED_FOR_THE_MODEL = {"loops-1", "node-groups-1", "consolidation-1", "jobs-5"}
 """A recording is held out until the model is corrected with it. Add it here then."""
@@ -46,7 +46,6 @@ class Prediction:
     recording: str
     change: str
     noise: float
-    quick_cost: float
     cost: Figure
     replica_hours: Figure | None = None
 
@@ -64,10 +63,9 @@ def predictions_for(name, folder, results):
     truth = read_truth(trial, folder)
     for arm in trial.changes:
         print(f"{folder.name}: {arm}", flush=True)
-        quick = predict(trial, folder, arm, results / folder.name, "--quick")
         answer = predict(trial, folder, arm, results / folder.name)
         figures = [figure_of(trial, truth, arm, answer, metric) for metric in trial.metrics if metric in truth[arm]]
-        yield Prediction(name, folder.name, arm, noise_of(trial, truth), stated_change(quick), *figures)
+        yield Prediction(name, folder.name, arm, noise_of(trial, truth), *figures)
 
 
 def span(values, unit="", sign=""):
@@ -78,11 +76,10 @@ def span(values, unit="", sign=""):
 def headline(predictions):
     """Return the sentences on the errors of the answers."""
     error = max(row.error for row in predictions)
-    quick_error = max(abs(row.quick_cost - row.cost.real) for row in predictions)
     held_out = sum(row.is_held_out for row in predictions)
     return (
-        f"**The change of cost that `plan` stated was at most {error:.1f} percentage points off** by default, and "
-        f"{quick_error:.1f} with `--quick`. Both were measured with known prices, on {len(predictions)} real changes, "
+        f"**The change of cost that `plan` stated was at most {error:.1f} percentage points off**. "
+        f"This was measured with known prices, on {len(predictions)} real changes, "
         f"{held_out or 'none'} of them held out. "
         f"Two unchanged clusters differ by {span([row.noise for row in predictions], '%')}.\n"
     )
@@ -112,13 +109,12 @@ def table_of_changes(predictions):
     def cells(figure):
         return (f"{figure.predicted:+.1f}%", f"{figure.real:+.1f}%") if figure else ("", "")
 
-    lines = [("Trial", "Change", "Cost, stated", "Real", "With `--quick`", "Replica-hours, predicted", "Real")]
+    lines = [("Trial", "Change", "Cost, stated", "Real", "Replica-hours, predicted", "Real")]
     for recording in dict.fromkeys(row.recording for row in predictions):
         rows = [row for row in predictions if row.recording == recording]
         for row in rows:
             trial = trial_cell(rows) if row is rows[0] else ""
-            costs = *cells(row.cost), f"{row.quick_cost:+.1f}%"
-            lines.append((trial, CHANGES[row.trial, row.change], *costs, *cells(row.replica_hours)))
+            lines.append((trial, CHANGES[row.trial, row.change], *cells(row.cost), *cells(row.replica_hours)))
     return markdown(lines)
 
 

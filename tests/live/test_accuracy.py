@@ -18,11 +18,11 @@ from live.savings import (
 
 def test_the_headline_gives_the_largest_errors_and_counts_what_is_held_out():
     predictions = [
-        Prediction("loops", "loops-1", "pack", 5.4, 9.5, Figure(0.0, 0.5, 0)),
-        Prediction("jobs", "jobs-9", "pack", 2.0, -19.0, Figure(-19.0, -26.0, 0)),
+        Prediction("loops", "loops-1", "pack", 5.4, Figure(0.0, 0.5, 0)),
+        Prediction("jobs", "jobs-9", "pack", 2.0, Figure(-19.0, -26.0, 0)),
     ]
     text = headline(predictions)
-    assert "at most 7.0 percentage points off** by default, and 9.0 with `--quick`" in text
+    assert "at most 7.0 percentage points off**" in text
     assert "1 of them held out" in text
     assert "differ by 2.0% to 5.4%" in text
     assert "by +0.5% for Deployments, and by -26.0% for Jobs" in packing_sentence(predictions)
