@@ -20,11 +20,7 @@ from stowplan_autoscaling.spec.errors import field_error
 from stowplan_autoscaling.spec.node_pools import InstanceType
 from stowplan_autoscaling.supply.loops.pool_rules import may_leave, removes
 from stowplan_autoscaling.supply.own_pools.pool import PoolState
-from stowplan_autoscaling.supply.pools import (
-    INSTANCE_TYPE_LABEL,
-    Operation,
-    Pool,
-)
+from stowplan_autoscaling.supply.pools import INSTANCE_TYPE_LABEL, Operation, Pool
 from stowplan_autoscaling.supply.pools import KWOK_KEY as KWOK_KEY  # noqa: PLC0414 - also imported from here
 from stowplan_operator.resources.envelope import API_VERSION
 from stowplan_operator.resources.node_pool import KIND, KWOK, RECOMMEND, SCALE, NodePool, NodePoolSpec, as_simulated
@@ -122,7 +118,7 @@ def _resolved(name: str, spec: Mapping[str, Any], nodes: list[Node]) -> tuple[No
         raise field_error(error, NodePool) from None
     parsed = resource.spec
     _check_mode(parsed)
-    samples = _sample_nodes(full, nodes)
+    samples = _sample_nodes(name, full, nodes)
     # Without a simulated autoscaler: min (Cluster Autoscaler) and limits (Karpenter) are both supported here.
     alone = NO_AUTOSCALER.model_copy(
         update={"provider": parsed.provider, "node_pools": (simulated,), "instance_types": machines}
@@ -138,12 +134,12 @@ def _resolved(name: str, spec: Mapping[str, Any], nodes: list[Node]) -> tuple[No
     return parsed, pool if full.machines else replace(pool, types=()), types
 
 
-def _sample_nodes(spec: NodePoolSpec, nodes: Iterable[Node]) -> list[Manifest]:
+def _sample_nodes(name: str, spec: NodePoolSpec, nodes: Iterable[Node]) -> list[Manifest]:
     """Return a node of each type whose CPU or memory the pool omits, if possible one that it selects.
 
     Raises FieldError for a pool that changes nodes: it was Invalid before, and an upgrade must not start it.
     """
-    ordered = sorted(nodes, key=lambda node: (spec.node_selector.items() <= node.metadata.labels.items(), node.key))
+    ordered = sorted(nodes, key=lambda node: (selects(name, spec, node), node.key))
     by_type = {node.metadata.labels.get(INSTANCE_TYPE_LABEL): node for node in ordered}
     samples = []
     for index, machine in enumerate(spec.machines):

@@ -89,12 +89,11 @@ class Observer:
             if is_gone or held is None or (held.spec, held.metadata.uid) != (found.spec, found.metadata.uid):
                 _update(self._daemon_sets, key, None if is_gone else found)
                 observation.set_daemon_sets(self._daemon_sets.values())
-        elif kind in OWNERS:
-            # A profile's default spread takes its selector from the pod's owner.
-            (observation.stores.remove if is_gone else observation.stores.put)(found)
         else:
+            # Owners are stored too, because a profile's default spread takes its selector from them.
             (observation.stores.remove if is_gone else observation.stores.put)(found)
-            observation.version += 1
+            if kind not in OWNERS:
+                observation.version += 1
 
 
 def _update(objects: dict[str, Any], key: str, value: object) -> None:

@@ -8,6 +8,7 @@ from dataclasses import replace
 from typing import TYPE_CHECKING, Final
 
 from stowplan_autoscaling.ecosystem.clouds import group_labels
+from stowplan_autoscaling.ecosystem.node_agents import TAINT_AGENTS
 from stowplan_autoscaling.loading.owners import at, entries, image_names, template_of
 from stowplan_autoscaling.loading.schema.marks import CLOUD_DOMAINS, is_in_domains
 from stowplan_autoscaling.loading.workloads.pool_use import pod_of, problem_of
@@ -26,15 +27,6 @@ _OF_KUBERNETES: Final = re.compile(
     r"|node\.cloudprovider\.kubernetes\.io/uninitialized:\w+|karpenter\.sh/unregistered:NoExecute"
 )
 """The control plane removes these taints, each written as key:effect."""
-_AGENTS: Final = {
-    "node.cilium.io/agent-not-ready": "cilium",
-    "ebs.csi.aws.com/agent-not-ready": "aws-ebs-csi-driver",
-    "efs.csi.aws.com/agent-not-ready": "aws-efs-csi-driver",
-    "fsx.csi.aws.com/agent-not-ready": "aws-fsx-csi-driver",
-    "s3.csi.aws.com/agent-not-ready": "aws-mountpoint-s3-csi-driver",
-    "disk.csi.azure.com/agent-not-ready": "azuredisk-csi",
-}
-"""Each of these taints goes when a DaemonSet with this text in its image's base name is ready on the node."""
 
 
 def startup_taint_gaps(before: LoadedSimulation, after: LoadedSimulation) -> Iterator[Gap]:
@@ -76,7 +68,7 @@ def _cloud_labels(nodes: Iterable[Manifest]) -> dict[str, str]:
 def _agents_for(taint: Taint, pool: Pool, daemons: Sequence[Manifest]) -> Iterator[Pod]:
     """Yield a pod of each DaemonSet that is known to remove a taint."""
     # Cilium's settings may give its taint another key.
-    agent = "cilium" if taint in pool.agent_taints.values() else _AGENTS.get(taint.key)
+    agent = "cilium" if taint in pool.agent_taints.values() else TAINT_AGENTS.get(taint.key)
     if agent is None:
         return
     for template in map(template_of, daemons):

@@ -9,23 +9,20 @@ from typing import Final, TypeVar
 
 from msgspec.structs import replace
 
+from stowplan_autoscaling.ecosystem.clouds import spot_labels
+from stowplan_autoscaling.ecosystem.node_agents import TAINT_AGENTS
 from stowplan_autoscaling.prices.hardware import TYPE_PREFIXES
 from stowplan_autoscaling.supply.cluster_autoscaler.observation import ObservedNode
 from stowplan_autoscaling.supply.cluster_autoscaler.options import AutoscalingOptions
 from stowplan_autoscaling.supply.cluster_autoscaler.taints import TO_BE_DELETED, TaintConfig, has_taint
-from stowplan_autoscaling.supply.pools import CAPACITY_TYPE_LABEL, HOSTNAME_LABEL, SPOT, capacity_type_of
+from stowplan_autoscaling.supply.karpenter.taints import DISRUPTED, UNREGISTERED
+from stowplan_autoscaling.supply.pools import CAPACITY_TYPE_LABEL, HOSTNAME_LABEL, capacity_type_of
 from stowplan_scheduler.names import ZONE_LABEL
 from stowplan_scheduler.objects import Node, NodeSpec, NodeStatus, ObjectMeta, Taint
 
 T = TypeVar("T", bound=Hashable)
 
-_STARTUP_TAINTS: Final = (
-    "karpenter.sh/unregistered",
-    "node.cluster.x-k8s.io/uninitialized",
-    "node.cilium.io/agent-not-ready",
-    "ebs.csi.aws.com/agent-not-ready",
-    "efs.csi.aws.com/agent-not-ready",
-)
+_STARTUP_TAINTS: Final = (UNREGISTERED.key, "node.cluster.x-k8s.io/uninitialized", *TAINT_AGENTS)
 _TAINTS: Final = TaintConfig(AutoscalingOptions(startup_taint=_STARTUP_TAINTS))
 _HARDWARE_PREFIXES: Final = (*TYPE_PREFIXES, "nvidia.com/")
 
@@ -35,7 +32,7 @@ def is_staying(seen: ObservedNode) -> bool:
     node = seen.node
     if not seen.ready or not seen.has_instance or node.metadata.deletion_timestamp is not None:
         return False
-    return not has_taint(node, TO_BE_DELETED) and not has_taint(node, "karpenter.sh/disrupted")
+    return not has_taint(node, TO_BE_DELETED) and not has_taint(node, DISRUPTED.key)
 
 
 def is_same_peer(old: ObservedNode, new: ObservedNode) -> bool:
@@ -111,11 +108,12 @@ def in_zone(node: Node, zone: str, neighbours: Sequence[Node]) -> Node:
     if not zone:
         return node
     old_zone = node.metadata.labels.get(ZONE_LABEL)
-    labels = {key: zone if value == old_zone else value for key, value in node.metadata.labels.items()}
+    labels = dict(node.metadata.labels)
     for key, value in labels.items():
-        if key.startswith("topology."):
+        if value == old_zone or key.startswith("topology."):
             values = [other.metadata.labels[key] for other in neighbours if key in other.metadata.labels]
-            labels[key] = commonest(values or [value])
+            assumed = zone if value == old_zone else value
+            labels[key] = commonest(values or [assumed])
     return with_labels(node, {**labels, ZONE_LABEL: zone})
 
 
@@ -123,7 +121,8 @@ def with_capacity_type(node: Node, capacity_type: str) -> Node:
     """Return the node as a spot or an on-demand instance."""
     if capacity_type_of(node.metadata.labels) == capacity_type:
         return node
-    labels = {key: value for key, value in node.metadata.labels.items() if capacity_type_of({key: value}) != SPOT}
+    cloud_keys = {key for key, _ in spot_labels()}
+    labels = {key: value for key, value in node.metadata.labels.items() if key not in cloud_keys}
     return with_labels(node, {**labels, CAPACITY_TYPE_LABEL: capacity_type})
 
 
