@@ -12,6 +12,7 @@ from stowplan_autoscaling.inputs.errors import FieldError
 from stowplan_autoscaling.loading.known import labels_of_node
 from stowplan_autoscaling.loading.manifests import Manifest
 from stowplan_autoscaling.loading.owners import at, changed, entries, template_of
+from stowplan_autoscaling.loading.validation.node_labels import check_labels
 from stowplan_autoscaling.spec.base import FromList
 from stowplan_autoscaling.spec.cluster import Taint
 from stowplan_autoscaling.spec.gaps import new_gap
@@ -75,6 +76,8 @@ def as_operated(own: OwnPool, objects: Sequence[Manifest], warnings: list[str]) 
             raise FieldError(f"spec.{field}", f"mode {own.mode} takes exactly one: use one pool for each")
     if own.mode == "Scale" and not own.target:
         raise FieldError("spec.target", "is required in mode Scale")
+    check_labels(own.labels, "spec.labels")
+    check_labels(own.node_selector, "spec.nodeSelector")
     sizes = [{**own.machines[0].capacity, "nodes": 1}]
     if own.mode == "Scale":
         # The limits hold more nodes of a target whose machines are smaller than the spec says.
@@ -111,7 +114,8 @@ def operation_of(own: OwnPool, live: OwnPool | None, warnings: list[str], *, has
     if own.mode == "Scale" and describes_others:
         warnings.append(f"NodePool {own.name}: its target is assumed to change too, and to launch what the spec says")
     launches_peers = own.mode == "Scale" and has_nodes and not describes_others
-    return Operation(mode=own.mode, limits=own.limits, labels=own.labels, launches_peers=launches_peers)
+    labels = {**own.labels, **own.node_selector} if own.mode == "Scale" else own.labels
+    return Operation(mode=own.mode, limits=own.limits, labels=labels, launches_peers=launches_peers)
 
 
 def _new_node(own: OwnPool) -> object:
