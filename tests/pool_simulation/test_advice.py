@@ -2,8 +2,8 @@
 
 import pytest
 
-from pool_simulation.untidy import GPU, MINUTE, TYPE, ZONE, ZONES, UntidyWorld
-from pool_simulation.world import AMOUNTS
+from pool_simulation.untidy import GPU, HOUR, MINUTE, TYPE, ZONE, ZONES, UntidyWorld
+from pool_simulation.world import AMOUNTS, SECOND
 
 SMALL = {"labels": {TYPE: "m5.xlarge"}}
 LARGE = {"labels": {TYPE: "m5.4xlarge"}, "amounts": {"cpu": "16", "memory": "64Gi"}, "used": 16}
@@ -107,3 +107,35 @@ def test_an_attached_gpu_is_billed_on_the_nodes_that_have_it():
     world.workload("train", 1, gpus=1)
     figures = figures_of(world)
     assert (figures.cost, figures.savings) == pytest.approx((3 * 0.19 + 2 * 0.35, -0.54), rel=0.05)
+
+
+def test_a_larger_node_of_another_pool_with_the_same_type_label_does_not_set_the_price():
+    world = advised([{"labels": {TYPE: "k3s"}}])
+    world.node("other", {TYPE: "k3s", "karpenter.sh/nodepool": "other"}, LARGE["amounts"])
+    assert figures_of(world).cost == pytest.approx(0.192, rel=0.02)
+
+
+def test_pending_pods_are_counted_while_most_nodes_are_not_ready():
+    world = advised([SMALL] * 5)
+    for node in list(world.nodes.values())[1:]:
+        node["status"]["conditions"] = [{"type": "Ready", "status": "False"}]
+    world.now += HOUR * SECOND
+    world.workload("web", 2)
+    assert (figures_of(world).pending, world.report().trouble.reason) == (2, "ClusterUnhealthy")
+
+
+@pytest.mark.parametrize("label", [{"tier": "a"}, {"site": "b"}, {"topology.k8s.aws/zone-id": "id-b"}])
+def test_the_nodes_of_a_zone_show_which_labels_follow_the_zone(label):
+    labels = [{"tier": "a", "site": zone, "topology.k8s.aws/zone-id": f"id-{zone}"} for zone in ZONES]
+    world = advised([{"labels": of_node} for of_node in labels])
+    world.workload("web", 2, nodeSelector={ZONE: "b", **label})
+    assert figures_of(world).add == 2
+
+
+@pytest.mark.parametrize(("is_picky", "price"), [(True, 0.192), (False, 0.05)])
+def test_a_pod_that_selects_a_cloud_s_label_for_on_demand_gets_no_spot_price(is_picky, price):
+    on_demand = {"eks.amazonaws.com/capacityType": "ON_DEMAND"}
+    machines = [LISTED | {"spotPrice": "0.05"}]
+    world = advised([{"labels": on_demand}], machines=machines, capacityTypes=["spot", "on-demand"])
+    world.workload("web", 1, nodeSelector=on_demand if is_picky else {})
+    assert figures_of(world).savings == pytest.approx(-price)

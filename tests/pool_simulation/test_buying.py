@@ -2,6 +2,7 @@
 
 import os
 from dataclasses import replace
+from itertools import cycle
 
 import pytest
 
@@ -245,3 +246,72 @@ def test_a_drawn_pool_neither_runs_away_nor_strands_a_pod(seed):
     world.workload("web", 12)
     world.run(10 * MINUTE)
     assert world.pending().keys() <= {"hopeless"}
+
+
+@pytest.mark.parametrize(("machines", "scale_ups"), [(3, [2]), (0, [])])
+def test_a_daemon_set_that_runs_on_no_peer_takes_no_room_on_a_new_node(machines, scale_ups):
+    world = scaled(machines)
+    agent = {"name": "agent", "resources": {"requests": {"cpu": "2"}}}
+    world.put("DaemonSet", "agent", spec={"template": {"spec": {"containers": [agent]}}})
+    world.workload("web", 2)
+    world.run(2 * MINUTE)
+    assert world.scale_ups() == scale_ups
+
+
+@pytest.mark.parametrize(("selector", "scale_ups"), [({}, 4), (SSD, 3)])
+def test_a_volume_that_went_with_its_pod_does_not_make_a_scale_up_useless(selector, scale_ups):
+    world = scaled(5, labels=SSD)
+    world.boot = 2 * MINUTE
+    disks = world.put("StorageClass", "disks", provisioner="disks", volumeBindingMode="WaitForFirstConsumer")
+    disks["metadata"]["namespace"] = ""
+    volume = {"name": "work", "ephemeral": {"volumeClaimTemplate": {"spec": {}}}}
+    world.workload("build", 0, volumes=[volume], nodeSelector=selector)
+    for _ in range(4):
+        pod = world._new_pod("build")["metadata"]
+        claim = world.put("PersistentVolumeClaim", f"{pod['name']}-work", spec={"storageClassName": "disks"})
+        claim["metadata"]["ownerReferences"] = [{"kind": "Pod", "uid": pod["uid"], "controller": True}]
+        world.run(MINUTE)
+        del world.pods[pod["name"]]
+        world.others["PersistentVolumeClaim"].clear()
+        world.run(9 * MINUTE)
+    assert len(world.scale_ups()) == scale_ups
+
+
+@pytest.mark.parametrize(("next_zones", "pending"), [("bca", {}), ("bc", {"db": 1})])
+def test_a_pod_whose_node_came_in_another_zone_gets_its_three_scale_ups(next_zones, pending):
+    world = scaled(3, ZONES)
+    world.zones = cycle(next_zones)
+    world.workload("db", 1, nodeSelector={ZONE: "a"})
+    world.run(30 * MINUTE)
+    assert (world.scale_ups(), world.pending()) == ([1, 1, 1], pending)
+
+
+def test_a_stopped_pool_tries_one_node_for_all_of_its_pods():
+    world = scaled(9, labels=SSD)
+    world.workload("db", 1, 3, nodeSelector=SSD)
+    world.workload("cache", 1, 4, nodeSelector=SSD)
+    world.run(25 * MINUTE)
+    skip(world, 3 * HOUR)
+    assert world.scale_ups() == [2, 2, 2, 1]
+
+
+@pytest.mark.parametrize(
+    ("written", "launched", "pending", "scale_ups"),
+    [(SSD, SSD, 0, [2]), (SSD, {}, 2, [2]), ({}, {}, 2, [])],
+)
+def test_the_newest_node_shows_that_a_target_now_has_a_label_of_the_spec(written, launched, pending, scale_ups):
+    world = scaled(4)
+    world.pool(labels=written)
+    world.workload("db", 2, nodeSelector=SSD)
+    assert not world.run(MINUTE, world.scale_ups)
+    world.template = {"labels": launched}
+    world.machine(labels=SSD)
+    world.run(15 * MINUTE)
+    assert (world.pending()["db"], world.scale_ups()) == (pending, scale_ups)
+
+
+@pytest.mark.parametrize("key", ["s3.csi.aws.com/agent-not-ready", "karpenter.sh/unregistered"])
+def test_a_startup_taint_of_most_peers_does_not_stall_a_pool(key):
+    world = scaled(2, taints=[{"key": key, "effect": "NoSchedule"}])
+    world.workload("web", 1)
+    assert world.run(2 * MINUTE, world.scale_ups)

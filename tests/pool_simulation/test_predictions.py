@@ -4,7 +4,8 @@ import pytest
 
 from autoscaling.cosim.scenes import play
 from pool_simulation.untidy import MAINTENANCE, MINUTE, TYPE, ZONE, ZONES, UntidyWorld
-from pool_simulation.world import DO_NOT_DISRUPT
+from pool_simulation.world import AMOUNTS, DO_NOT_DISRUPT
+from stowplan_autoscaling.inputs import InputError
 from stowplan_autoscaling.loading.schedulers.running import with_snapshot_data
 
 SSD = {"disk": "ssd"}
@@ -101,3 +102,35 @@ def test_both_drain_alike(tmp_path, pod, nodes):
     world.place("web", world.machine(used=0, **LABELLED))
     del world.node("outside")["metadata"]["labels"]["karpenter.sh/nodepool"]
     assert predicted_and_real(tmp_path, world) == (nodes, nodes)
+
+
+@pytest.mark.parametrize(
+    ("labels", "room_outside", "nodes"), [(SSD, "1", 3), (SSD, "4", 2), (SSD, "16", 0), ({}, "1", 3)]
+)
+def test_a_group_of_the_real_cluster_autoscaler_knows_no_profile_beside_a_pool(tmp_path, labels, room_outside, nodes):
+    world = UntidyWorld()
+    world.pool(mode="Scale")
+    world.profile("ssd", requires=SSD)
+    world.machine(**PLAIN)
+    del world.node("outside", amounts={"cpu": room_outside})["metadata"]["labels"]["karpenter.sh/nodepool"]
+    world.workload("web", 3, schedulerName="ssd")
+    simulation = simulation_of(world)
+    simulation["spec"] |= {
+        "duration": "5m",
+        "supply": {"clusterAutoscaler": {}},
+        "instanceTypes": [{"name": "other", "capacity": AMOUNTS, "price": "0.5"}],
+        "nodePools": [{"name": "group", "instanceTypes": ["other"], "labels": labels, "max": 9}],
+    }
+    sizes = {pool.pool: pool.nodes.final for pool in play(tmp_path, simulation).report.pools}
+    assert (sizes["pool"], sizes["group"]) == (1, nodes)
+
+
+@pytest.mark.parametrize("field", ["labels", "nodeSelector"])
+def test_both_refuse_a_label_that_a_pool_cannot_set(tmp_path, field):
+    world = UntidyWorld()
+    world.pool(mode="Scale", **{field: {ZONE: "a"}})
+    world.machine(**PLAIN)
+    world.run(MINUTE)
+    assert world.report().stopped.reason == "Invalid"
+    with pytest.raises(InputError, match=rf"spec\.{field}.*cannot be set here"):
+        play(tmp_path, simulation_of(world))

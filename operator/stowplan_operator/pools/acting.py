@@ -24,7 +24,7 @@ from stowplan_autoscaling.supply.cluster_autoscaler.scale_down.eligibility impor
 from stowplan_autoscaling.supply.cluster_autoscaler.taints import DELETION_CANDIDATE
 from stowplan_autoscaling.supply.own_pools.drains import is_protected
 from stowplan_autoscaling.supply.own_pools.groups import pool_of
-from stowplan_autoscaling.supply.own_pools.parts import spread
+from stowplan_autoscaling.supply.own_pools.orchestrator import spread
 from stowplan_operator.api.call import Caller
 from stowplan_operator.api.errors import ApiError
 from stowplan_scheduler.objects import Node

@@ -76,7 +76,8 @@ def _about_growing(pool: RunningPool, figures: Figures) -> Iterator[str]:
         yield f"pods stay Pending at its maximum of {node_count(figures.most)} (spec.max, spec.limits)"
     if pool.state.unlike_spec:
         yield (
-            f"some pods get no node, because most nodes of the target differ from the spec ({pool.state.unlike_spec})"
+            f"some pods get no node, because most nodes of the target differ from the spec ({pool.state.unlike_spec}): "
+            "correct the spec, or correct the target and replace its nodes"
         )
     elif pool.state.has_too_large_pods:
         yield "some Pending pods are too large for its instance types (see spec.machines)"

@@ -7,6 +7,8 @@ from collections.abc import Iterable, Mapping, Sequence
 from functools import cache
 from typing import Final
 
+from msgspec.structs import replace
+
 from stowplan_autoscaling.supply.cluster_autoscaler.decisions import NOT_NEEDED, LoopResult, ScaleUpStatus
 from stowplan_autoscaling.supply.cluster_autoscaler.expanders import ExpanderChain, ExpanderContext
 from stowplan_autoscaling.supply.cluster_autoscaler.filters import filter_profile
@@ -24,8 +26,9 @@ from stowplan_scheduler.objects import Pod
 
 from .drains import PoolDrains
 from .groups import kind_of
-from .guard import Needs, needs_of
-from .parts import PoolOrchestrator, PoolPendingPods, PoolSnapshot, PoolTemplates
+from .guard import needs_of
+from .orchestrator import PoolOrchestrator
+from .parts import PoolPendingPods, PoolSnapshot, PoolTemplates
 from .pool import PoolState
 from .profiles import FindOwner, PodProfiles, Profiles
 
@@ -116,11 +119,13 @@ class PoolAutoscaler(StaticAutoscaler):
             pool.has_too_large_pods = False
         if not batches:
             return found
+        # While the cluster is unhealthy, a loop ends before it chooses the new nodes.
+        new_nodes = self._new_nodes or self._templates.process(self.observation, (), self.table.groups, self._now)
         too_large: dict[str, set[str]] = defaultdict(set)
         self.snapshot.fork()
         try:
-            self.snapshot.reserve(template.name for template in self._new_nodes.values())
-            for group, template in self._new_nodes.items():
+            self.snapshot.reserve(template.name for template in new_nodes.values())
+            for group, template in new_nodes.items():
                 fitting = found[self._by_group[group].name]
                 left = [pods for pods in batches if pods[0].uid not in fitting]
                 statuses = self.snapshot.check_template((pods[0] for pods in left), template)
@@ -193,7 +198,8 @@ class PoolAutoscaler(StaticAutoscaler):
     def _in_best_zone(self, pool: PoolState, usual: TemplateNode, batches: Sequence[list[PodInfo]]) -> TemplateNode:
         """Return the template of a target in a zone that spreading pods wait for, or else in its usual zone.
 
-        A target spreads its machines too, so such a zone is likely to be next.
+        A target spreads its machines too, so such a zone is likely to be next. The same holds for the zone of a pod
+        whose last node came in another one.
         """
         pool.zone_bound_pods = 0
         if not batches or len(pool.models.zones) <= 1:
@@ -207,8 +213,9 @@ class PoolAutoscaler(StaticAutoscaler):
             fitting = [template for template, status in zip(templates, statuses, strict=True) if status.is_success]
             if 0 < len(fitting) < len(templates):
                 pool.zone_bound_pods += len(pods)
-                is_spreading = statuses[0].plugin in _SPREADING_PLUGINS
-                if best is usual and is_spreading and needs_of(pods[0]) not in pool.guard.held:
+                needs = needs_of(pods[0])
+                is_worth_trying = statuses[0].plugin in _SPREADING_PLUGINS or pool.guard.has_missed(needs)
+                if best is usual and is_worth_trying and needs not in pool.guard.held:
                     best = fitting[0]
         return best
 
@@ -252,7 +259,13 @@ class PoolAutoscaler(StaticAutoscaler):
             self.snapshot.is_held = is_held
 
     def _why_refused(self, pod: Pod, node: str) -> str:
-        return _rule_of(self.snapshot.check_emptied(self.observation.interner.info(pod), node))
+        interner = self.observation.interner
+        if pod.metadata.uid in self.observation.waiting:
+            return _rule_of(self.snapshot.check_emptied(interner.info(pod), node))
+        # The claims of a pod that has ended may be gone, and one that runs elsewhere would repel itself.
+        without_volumes = replace(pod, spec=replace(pod.spec, volumes=()))
+        status = self.snapshot.check_emptied(interner.info(without_volumes), node)
+        return "" if status.plugin in _SPREADING_PLUGINS else _rule_of(status)
 
     def _scale_up(
         self, pods: Sequence[PodInfo], templates: Mapping[str, TemplateNode], now: int, result: LoopResult
@@ -261,20 +274,12 @@ class PoolAutoscaler(StaticAutoscaler):
         self.snapshot.reserve(template.name for template in self._new_nodes.values())
         if all(pool.mode == "Recommend" for pool in self._pools):
             return self._scale_up_for_all(pods, templates, now, result)
-        status = super()._scale_up(self._one_per_retry(pods), templates, now, result)
+        status = super()._scale_up(pods, templates, now, result)
         for group, before, after in status.plan:
             pool = self._by_group.get(group)
             if pool is not None and pool.mode == "Scale":
                 pool.guard.ordered(after - before, status.triggered, pool.members)
         return status
-
-    def _one_per_retry(self, pods: Sequence[PodInfo]) -> Sequence[PodInfo]:
-        """Return the pods, with only one of those for which a stopped pool tries again."""
-        retried: set[Needs] = set().union(*(pool.guard.retried for pool in self._pools))
-        if not retried:
-            return pods
-        samples = {needs: pod for pod in pods if (needs := needs_of(pod)) in retried}
-        return [*samples.values(), *(pod for pod in pods if needs_of(pod) not in retried)]
 
     def _scale_up_for_all(
         self, pods: Sequence[PodInfo], templates: Mapping[str, TemplateNode], now: int, result: LoopResult

@@ -75,7 +75,7 @@ class ScaleUpGuard:
         self.held: set[Needs] = set()
         """The pool buys nothing for these pods."""
         self.retried: set[Needs] = set()
-        """The pool buys one node for these pods."""
+        """The pool buys one node for all of these pods."""
         self.on_probation: set[str] = set()
         """These nodes may still become useful, and must stay."""
         self.unhelped: Unhelped | None = None
@@ -89,7 +89,12 @@ class ScaleUpGuard:
     def ordered(self, nodes: int, pods: Iterable[PodInfo], members: Sequence[ObservedNode]) -> None:
         """Note a scale-up of a pool that has the nodes `members`."""
         self._known.update(seen.node.metadata.name for seen in members if seen.ready)
-        self._open.append(_ScaleUp(nodes, {needs_of(pod): pod.pod for pod in pods}))
+        retried = {needs: record.pod for needs, record in self._records.items() if needs in self.retried}
+        self._open.append(_ScaleUp(nodes, retried | {needs_of(pod): pod.pod for pod in pods}))
+
+    def has_missed(self, needs: Needs) -> bool:
+        """Return whether the last scale-up for such pods was useless."""
+        return needs in self._records
 
     def expects_nodes_for(self, needs: Needs) -> bool:
         """Return whether nodes that were ordered for such pods are still to come."""

@@ -81,8 +81,10 @@ class NodeModels:
         for node in peers:
             self._by_zone[node.metadata.labels.get(ZONE_LABEL, "")].append(node)
         models = self.written
-        if peers:
-            models = self._of_target(peers) if mode == "Scale" else self._of_offers(peers)
+        if peers and mode == "Scale":
+            models = self._of_target(peers, self._proven_labels(observed))
+        elif peers:
+            models = self._of_offers(peers)
         if models == self.by_group:
             return False
         self.by_group = models
@@ -106,7 +108,14 @@ class NodeModels:
         node = node_of(self._groups.pool, *purchase, "template", ready=True)
         return with_labels(node, {**node.metadata.labels, **self._groups.operation.labels})
 
-    def _of_target(self, peers: Sequence[Node]) -> dict[str, Model]:
+    def _proven_labels(self, peers: Sequence[ObservedNode]) -> dict[str, str]:
+        """Return the labels of the spec that the newest peers have. Older ones may be from before a repair."""
+        last = max(seen.created for seen in peers)
+        newest = [seen.node.metadata.labels for seen in peers if seen.created == last]
+        written = self._groups.operation.labels
+        return {key: value for key, value in written.items() if all(labels.get(key) == value for labels in newest)}
+
+    def _of_target(self, peers: Sequence[Node], proven_labels: dict[str, str]) -> dict[str, Model]:
         """Return the model of mode Scale. The target decides what comes, so its nodes outweigh the spec."""
         by_type: dict[tuple[object, ...], list[Node]] = defaultdict(list)
         for node in peers:
@@ -116,7 +125,8 @@ class NodeModels:
         capacity_type = commonest(capacity_type_of(node.metadata.labels) for node in alike)
         # Among equal zones it is the first by name, so that the model does not follow each new node.
         zone = max(sorted(self._by_zone), key=lambda zone: len(self._by_zone[zone]))
-        return {self._groups.pool.name: self.in_zone(self._model_of(alike, capacity_type), zone)}
+        node, examples = self.in_zone(self._model_of(alike, capacity_type), zone)
+        return {self._groups.pool.name: Model(with_labels(node, {**node.metadata.labels, **proven_labels}), examples)}
 
     def _of_offers(self, peers: Sequence[Node]) -> dict[str, Model]:
         """Return the models of mode Recommend."""
