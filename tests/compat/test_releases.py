@@ -189,7 +189,7 @@ def test_the_stored_results_of_plan_and_tune_open_and_run_again(tmp_path, file, 
     write_report(read_comparison((folder / "comparison.json").read_bytes()), str(folder), str(tmp_path / "opened.html"))
     if name == "tune":
         assert msgspec.json.decode((folder / "tuning.json").read_bytes(), type=TuningReport).changes
-    options = ("--results", tmp_path / "again", "-j1", "--no-report", "-o", "json")
+    options = ("--duration", "10m", "--results", tmp_path / "again", "-j1", "--no-report", "-o", "json")
     assert json.loads(stowplan("compare", "-f", folder / "simulation.yaml", *options))["isComplete"]
 
 
@@ -292,7 +292,7 @@ def test_a_merge_into_a_stored_component_keeps_its_patches_and_the_users_edit(re
     patch = component / "deployment_bookshop_search.yaml"
     patch.write_text(patch.read_text().replace("880Mi", "3Gi"))
     stored_files = set(component.iterdir())
-    options = ("--merge-into", component, "--results", release_5 / "again", "--no-report")
+    options = ("--merge-into", component, "--only", "bookshop/search", "--results", release_5 / "again", "--no-report")
     stowplan("tune", "--quick", "--snapshot", release_5 / "bookshop-0.5.stowplan", *options)
     assert stored_files <= set(component.iterdir())
     assert "3Gi" in patch.read_text()
@@ -321,7 +321,9 @@ def test_the_stored_undo_of_a_file_is_read_as_an_undo(release_9):
 @pytest.mark.slow
 def test_a_merge_into_stored_manifests_keeps_the_users_edit(release_9):
     options = ("--merge-into", release_9 / "plain-0.9", "--results", release_9 / "again", "--no-report")
-    stowplan("tune", "--quick", "--snapshot", release_9 / "bookshop-0.5.stowplan", *options)
+    stowplan(
+        "tune", "--quick", "--only", "bookshop/search", "--snapshot", release_9 / "bookshop-0.5.stowplan", *options
+    )
     assert "900m" in (release_9 / "plain-0.9/search.yaml").read_text()
 
 

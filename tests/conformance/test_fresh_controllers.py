@@ -19,11 +19,11 @@ import pytest
 
 from conformance.differential import MOST_UNSETTLED, program_path, record_controllers, unsettled
 from conformance.run import compare_mode
-from support.sweeps import sampled
+from support.sweeps import EXHAUSTIVE, sampled
 
 SEED = int(os.environ.get("STOWPLAN_SEED") or 1_570_345_274)
 """The first cluster scenario of this seed ends during an attempt for a pod that may not preempt."""
-COUNTS = {"hpa": sampled(300), "cluster": sampled(20), "workloads": sampled(60)}
+COUNTS = {"hpa": sampled(300), "cluster": 20 if EXHAUSTIVE else 3, "workloads": sampled(60)}
 
 LEAVES_A_PIPE_OPEN = pytest.mark.filterwarnings("ignore:unclosed file:ResourceWarning")
 """The comparer is kept as it was when the answers were recorded; it leaves closing its pipe to the interpreter."""
