@@ -139,3 +139,10 @@ def test_a_pod_that_selects_a_cloud_s_label_for_on_demand_gets_no_spot_price(is_
     world = advised([{"labels": on_demand}], machines=machines, capacityTypes=["spot", "on-demand"])
     world.workload("web", 1, nodeSelector=on_demand if is_picky else {})
     assert figures_of(world).savings == pytest.approx(-price)
+
+
+def test_a_taint_of_the_spot_nodes_is_not_expected_on_an_on_demand_node():
+    tainted = SPOT | {"taints": [{"key": "spot", "effect": "NoSchedule"}]}
+    world = advised([tainted, tainted, SMALL])
+    world.workload("web", 1)
+    assert figures_of(world).savings == pytest.approx(-0.192, rel=0.02)

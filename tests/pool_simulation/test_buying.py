@@ -315,3 +315,63 @@ def test_a_startup_taint_of_most_peers_does_not_stall_a_pool(key):
     world = scaled(2, taints=[{"key": key, "effect": "NoSchedule"}])
     world.workload("web", 1)
     assert world.run(2 * MINUTE, world.scale_ups)
+
+
+def test_nodes_that_are_being_removed_are_no_peers():
+    world = scaled(2, taints=[{"key": "karpenter.sh/disrupted", "effect": "NoSchedule"}])
+    world.machine()
+    world.workload("web", 1)
+    assert world.run(2 * MINUTE, world.scale_ups)
+
+
+def test_removed_nodes_are_no_peers_beside_a_newer_one():
+    world = scaled(2, used=0, taints=MAINTENANCE)
+    world.now += MINUTE * SECOND
+    world.machine()
+    assert world.run(3 * MINUTE, lambda: len(world.nodes) == 1)
+    world.workload("web", 1)
+    assert world.run(2 * MINUTE, world.scale_ups)
+
+
+def test_fake_nodes_follow_a_new_spec_and_the_event_names_the_maximum():
+    world = UntidyWorld()
+    world.pool(mode="Kwok", min=2, max=3)
+    world.run(2 * MINUTE)
+    world.pool(labels=SSD)
+    world.workload("db", 1, nodeSelector=SSD)
+    assert world.run(2 * MINUTE, lambda: not world.pending())
+    assert ["maximum" in event.message for event in world.events] == [False, True]
+
+
+def test_a_stock_out_does_not_take_the_nodes_of_later_scale_ups_for_its_own():
+    world = scaled(9, labels=SSD)
+    world.pool(autoscaling={"maxNodeProvisionTime": "1m"})
+    world.boot = 10**6
+    world.workload("web", 0)
+    world._new_pod("web")
+    world.run(4 * MINUTE)
+    world.pods.popitem()
+    world.boot = 20
+    world.workload("db", 1, 4, nodeSelector=SSD)
+    world.run(35 * MINUTE)
+    assert world.scale_ups()[1:] == [1, 1, 1]
+
+
+def test_a_node_from_a_repaired_target_ends_the_stop_at_once():
+    world = stopped()
+    world.template = {"labels": SSD}
+    world.workload("web", 1, priority=100)
+    assert world.run(5 * MINUTE, lambda: not world.pending())
+
+
+def test_a_pod_that_found_room_elsewhere_does_not_count_against_its_own_anti_affinity():
+    world = scaled(1)
+    world.boot = 2 * MINUTE
+    term = {"topologyKey": ZONE, "labelSelector": {"matchLabels": {"app": "web"}}}
+    world.workload("web", 1, affinity={"podAntiAffinity": {"requiredDuringSchedulingIgnoredDuringExecution": [term]}})
+    assert world.run(MINUTE, world.scale_ups)
+    world.node("outside")
+    world.run(9 * MINUTE)
+    world.replicas["web"] = 2
+    world.run(MINUTE)
+    assert "would not take" not in world.report().note

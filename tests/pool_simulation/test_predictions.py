@@ -134,3 +134,11 @@ def test_both_refuse_a_label_that_a_pool_cannot_set(tmp_path, field):
     assert world.report().stopped.reason == "Invalid"
     with pytest.raises(InputError, match=rf"spec\.{field}.*cannot be set here"):
         play(tmp_path, simulation_of(world))
+
+
+def test_both_keep_the_minimum_that_the_zones_share(tmp_path):
+    world = UntidyWorld()
+    world.pool(**KWOK, min=3, disruption={"budgets": [{"nodes": "100%"}]})
+    world.run(2 * MINUTE)
+    world.pool(min=2)
+    assert predicted_and_real(tmp_path, world) == (2, 2)

@@ -3,6 +3,9 @@
 import pytest
 
 from pool_simulation.untidy import GPU, MINUTE, UntidyWorld
+from stowplan_operator.handlers.profiles.compiling import ProfileCompiler
+from stowplan_operator.pools.workers import LiveProfiles
+from worker_simulation.breaking import Breaking
 
 BATCH = {"tier": "batch"}
 SAFE = {"cluster-autoscaler.kubernetes.io/safe-to-evict": "true"}
@@ -155,3 +158,30 @@ def test_a_pod_that_a_worker_never_tries_delays_drains_for_five_minutes():
     assert not is_drained(world, queued=1)
     assert "drains wait up to 5 min" in world.report().note
     assert is_drained(world, queued=1)
+
+
+@pytest.mark.parametrize(("least", "drains"), [(1, True), (2, False)])
+def test_a_gang_that_has_lost_a_member_keeps_its_node(least, drains):
+    world = underused(labels={"scheduling.x-k8s.io/pod-group": "web"})
+    world.profile("own", plugins=GANGS, scheduleGangs=True)
+    world.put("PodGroup", "web", spec={"minMember": least})
+    assert is_drained(world) == drains
+
+
+@pytest.mark.parametrize(
+    ("point", "pod", "drains"),
+    [("filter", {}, False), ("multiPoint", {}, False), ("filter", {"annotations": SAFE}, True), ("score", {}, True)],
+)
+def test_a_third_party_plugin_keeps_a_node_only_if_it_filters(point, pod, drains):
+    world = underused(**pod)
+    spec = {"schedulerName": "own", "plugins": {point: {"enabled": [{"name": Breaking.name}]}}}
+    world.profiles = LiveProfiles({"own": ProfileCompiler({Breaking.name: Breaking}).compile(spec).rules})
+    assert is_drained(world) == drains
+
+
+def test_a_pod_that_opts_out_of_routing_has_no_rules_of_its_namespace():
+    world = underused("default-scheduler", labels={"stowplan.io/route": "false"})
+    world.pods_on("first-0")[0]["spec"]["schedulerName"] = "default-scheduler"
+    world.put("Namespace", "shop", {"stowplan.io/profile": "own"})
+    world.profile("own", requires=BATCH)
+    assert is_drained(world)
