@@ -6,6 +6,7 @@ from autoscaling.cosim.scenes import play
 from autoscaling.pools.objects import dumped, node_pool
 from stowplan_autoscaling.inputs import InputError
 from stowplan_autoscaling.loading.load import load_simulation
+from stowplan_autoscaling.loading.schedulers.running import with_snapshot_data
 from stowplan_autoscaling.results import NodeRecord
 from stowplan_autoscaling.supply.loops import scale_down_drain
 from support.eks_dump import Dump, workload
@@ -115,3 +116,11 @@ def test_a_drain_leaves_the_pod_of_a_daemon_set_to_end_with_its_node(tmp_path, m
     del logs["spec"]["replicas"]
     assert nodes_left(play(tmp_path, simulation(dumped(own()), logs, replicas=2))) == 1
     assert ["/web-" in key for key in evicted] == [True]
+
+
+@pytest.mark.parametrize(("paused", "nodes"), [(["pack"], 2), ([], 1)])
+def test_a_deployment_of_a_paused_profile_keeps_its_nodes(tmp_path, paused, nodes):
+    api = dumped(workload("Deployment", "api", 2, cpu="1"))
+    api["spec"]["template"]["spec"]["schedulerName"] = "pack"
+    objects = with_snapshot_data([dumped(own()), api], {"pausedSchedulers": paused})
+    assert nodes_left(play(tmp_path, simulation(*objects))) == nodes

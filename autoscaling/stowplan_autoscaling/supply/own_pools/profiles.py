@@ -16,7 +16,7 @@ from stowplan_scheduler.defaulting import DEFAULT_SCHEDULER_NAME
 from stowplan_scheduler.extender.calls import interested_in
 from stowplan_scheduler.framework.pod_info import PodInfo
 from stowplan_scheduler.gangs import PLUGIN, group_key
-from stowplan_scheduler.objects import PodGroup
+from stowplan_scheduler.objects import PodGroup, controller_of
 from stowplan_scheduler.plugins.registry import IN_TREE, LATER_IN_TREE
 
 _KNOWN_PLUGINS: Final = frozenset({*IN_TREE, *LATER_IN_TREE, PLUGIN})
@@ -90,9 +90,13 @@ class PodProfiles:
         if reference is None:
             return name
         key = (reference.kind, f"{namespace}/{reference.name}")
+        owner = self._find_owner(*key) if reference.kind in OWNERS else None
+        parent = None if owner is None else controller_of(owner.metadata)
+        if parent is not None and key not in self.profiles.frozen:
+            # A run makes new ReplicaSets and Jobs, which follow their Deployment or CronJob.
+            key = (parent.kind, f"{namespace}/{parent.name}")
         if key in self.profiles.frozen or pod.uid in self._observation.waiting:
             return self.profiles.frozen.get(key, name)
-        owner = self._find_owner(*key) if reference.kind in OWNERS else None
         written = name
         if owner is not None and owner.spec.template is not None:
             written = owner.spec.template.spec.scheduler_name or DEFAULT_SCHEDULER_NAME
