@@ -29,7 +29,7 @@ _LEAST_MEMORY: Final = 0.75
 """A node whose memory is further than this ratio from that of its type is priced by its own shape."""
 
 
-def estimated_price(hardware: Hardware, place: str = "") -> float:
+def estimated_price(hardware: Hardware, place: str = "", attached_gpu: str = "") -> float:
     """Return USD per hour on demand, in a region or zone. Without a known one, it is the cloud's usual US region."""
     family = family_of_type(hardware.name)
     if family is None:
@@ -41,7 +41,9 @@ def estimated_price(hardware: Hardware, place: str = "") -> float:
         if sold is not None and sold.memory * _LEAST_MEMORY <= hardware.memory <= sold.memory / _LEAST_MEMORY:
             # A node reports less memory than is paid for, and no GPU until its driver runs.
             hardware = replace(sold, gpus=sold.gpus or hardware.gpus)
-        per_gpu = family.per_gpu if family.gpu_model else family.per_gpu or PER_GPU
+        per_gpu = family.per_gpu
+        if not family.gpu_model:
+            per_gpu = cloud_rates()[family.cloud].gpus.get(attached_gpu.removesuffix("-vws"), per_gpu or PER_GPU)
         price = hardware.cpus * family.per_cpu + hardware.memory / 1024 * family.per_gib + hardware.gpus * per_gpu
     if cloud := cloud_of(hardware.name):
         price *= cloud_rates()[cloud].factor(place, family.group if family else "")

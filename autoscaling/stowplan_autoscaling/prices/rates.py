@@ -69,13 +69,14 @@ class Family:
 
 @dataclass(frozen=True, kw_only=True)
 class CloudRates:
-    """A cloud's part of the table. `exceptions` has factors by region and group."""
+    """A cloud's part of the table. `exceptions` has factors by region and group, and `gpus` rates by model."""
 
     month: str
     home: str
     factors: Mapping[str, float]
     exceptions: Mapping[str, Mapping[str, float]]
     families: tuple[Family, ...]
+    gpus: Mapping[str, float]
 
     def region_of(self, place: str) -> str | None:
         """Return the region that a region's or a zone's name stands for, or None if the table lacks it."""
@@ -128,6 +129,7 @@ def _cloud_rates(cloud: Cloud, part: Mapping[str, Any]) -> CloudRates:
         factors=_factors(part["factors"]),
         exceptions={region: _factors(text) for region, text in part["exceptions"].items()},
         families=tuple(_family(cloud, row, part) for row in rows),
+        gpus=_factors(part.get("gpus", "")),
     )
 
 

@@ -131,10 +131,10 @@ def test_the_table_adds_no_type_to_a_pool_with_stated_prices(tmp_path):
     assert families(loaded) == {"m5", "c5"}
 
 
-@pytest.mark.parametrize(("model", "flat"), [("nvidia-tesla-t4", set()), ("nvidia-tesla-v100", {"n1-standard-2"})])
-def test_only_the_t4_has_a_list_price_on_n1(tmp_path, model, flat):
+@pytest.mark.parametrize(("model", "rate"), [("nvidia-tesla-t4", 0.35), ("nvidia-tesla-v100", 2.48)])
+def test_an_attached_gpu_has_the_rate_of_its_model(tmp_path, model, rate):
     node = dumped_node(kind="n1-standard-2", pool="", **{"cloud.google.com/gke-accelerator": model})
-    assert load(tmp_path, node, catalog="").estimation.flat == flat
+    assert load(tmp_path, node, catalog="").node_offers["n1"].price == pytest.approx(0.095 + rate, rel=0.001)
 
 
 def test_a_pool_of_the_simulation_may_name_a_type_of_the_table(tmp_path):

@@ -59,12 +59,14 @@ def test_a_family_that_keeps_the_sustained_use_discount_hides_no_other(tmp_path)
     assert "N2 gets up to 20% off" in repr(found)
 
 
-def test_a_stated_price_with_a_v100_prices_no_other_size(tmp_path):
+def test_a_stated_price_with_a_v100_prices_another_size_with_it(tmp_path):
     (tmp_path / "prices.csv").write_text("type,price\nn1-standard-2,2.6\n")
     node = dumped_node(kind="n1-standard-2", **{"cloud.google.com/gke-accelerator": "nvidia-tesla-v100"})
+    node["status"]["allocatable"]["nvidia.com/gpu"] = "1"
     pool = node_pool(needs(TYPE, "In", "n1-standard-1", "n1-standard-2"))
     loaded = load(tmp_path, pool, node, catalog="", prices={"file": "prices.csv"})
-    assert "no price for n1-standard-1" in doubt(loaded, {"n1-standard-2": 100}, {"n1-standard-1": 80}).reason
+    prices = {machine.name: machine.offers[0].price for machine in loaded.pools[0].types}
+    assert prices == pytest.approx({"n1-standard-1": 2.55, "n1-standard-2": 2.6}, abs=0.01)
 
 
 @pytest.mark.parametrize(("gpus", "is_doubted"), [("1", True), ("8", False)])

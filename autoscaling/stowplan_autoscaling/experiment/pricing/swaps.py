@@ -13,7 +13,7 @@ from stowplan_autoscaling.diff.restarts import outdated_nodes
 from stowplan_autoscaling.inputs.formats.amounts import HOURS_PER_MONTH
 from stowplan_autoscaling.loading.queries.node_prices import priced_nodes
 from stowplan_autoscaling.prices.hardware import cloud_of
-from stowplan_autoscaling.prices.rates import family_name, family_of_type
+from stowplan_autoscaling.prices.rates import family_name
 from stowplan_autoscaling.supply.pools import SPOT
 from stowplan_autoscaling.text.terms import Term
 
@@ -64,9 +64,7 @@ def doubt_about_swaps(before: LoadedSimulation, after: LoadedSimulation, evidenc
             return PriceDoubt(f"only one side states a price for {move.name}", remedy)
     for old, new in swaps:
         unpriced = flat & {old.name, new.name}
-        # Within a family of the table, only a GPU without a rate leaves one size unpriced.
-        has_other_gpu = len(unpriced) == 1 and (family_of_type(old.name) or family_of_type(new.name))
-        if unpriced and (old.family != new.family or has_other_gpu):
+        if unpriced and old.family != new.family:
             return PriceDoubt(f"there is no price for {min(unpriced) or 'nodes without a type'}", remedy)
     of_spot = {name for name, terms, _ in before.estimated_prices | after.estimated_prices if terms == SPOT}
     if unsure := [(amount, reason) for amount, reason in _unsure_amounts(swaps, estimated, of_spot) if amount > 0]:

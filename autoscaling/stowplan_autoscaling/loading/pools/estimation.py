@@ -7,7 +7,7 @@ from dataclasses import dataclass, field
 
 from stowplan_autoscaling.prices.book import DEFAULT_CURRENCY
 from stowplan_autoscaling.prices.hardware import cloud_of
-from stowplan_autoscaling.prices.rates import cloud_rates, family_of_type
+from stowplan_autoscaling.prices.rates import cloud_rates
 from stowplan_autoscaling.spec.errors import some_of
 
 
@@ -26,9 +26,7 @@ class Estimation:
     def basis(self, instance_type: str) -> str:
         """Return the words for the rates that a type's price comes from."""
         cloud, place = cloud_of(instance_type), self.places[instance_type]
-        if instance_type in self.flat and family_of_type(instance_type) and instance_type not in self.scaled:
-            text = "list prices with each GPU priced as a T4"
-        elif instance_type in self.flat:
+        if instance_type in self.flat:
             text = "flat rates per vCPU and GiB"
         else:
             text = f"list prices of {cloud_rates()[cloud].month}"

@@ -50,7 +50,6 @@ Estimate = tuple[str, str, float]
 """An Estimate is the instance type, capacity type and price of an offering whose price is estimated."""
 
 _NVIDIA: Final = "nvidia.com/gpu"
-_T4: Final = "nvidia-tesla-t4"
 _MIG: Final = "nvidia.com/mig-"
 _ADVERTISED: Final = 1.15
 """Up to this many times what nodes report, a stated memory size is the advertised size of the same hardware."""
@@ -99,7 +98,6 @@ class InstanceTypes:
         self.book = book
         self.catalog = catalog
         self.estimates: set[Estimate] = set()
-        self._with_other_gpus: set[str] = set()
         self._places: dict[str, str] = {}
         self._place = region_of(spec, objects) or _commonest(ZONE_LABEL, objects)
         self._is_fitted = spec.recording is not None
@@ -361,7 +359,7 @@ class InstanceTypes:
             if seen is None:
                 return None
             capacity = seen.capacity | _nanos(_before_slicing(seen, 0))
-            price = self._from_rates(_hardware_of(name, capacity, seen.labels.get(ARCH_LABEL, "")), zone)
+            price = self._from_rates(_hardware_of(name, capacity, seen.labels.get(ARCH_LABEL, "")), zone, seen)
         if capacity_type == SPOT:
             price = round(price * (1 - self._spot_discount), 9)
         self.estimates.add((name, capacity_type, price))
@@ -376,25 +374,23 @@ class InstanceTypes:
         stated = (self.book.price(name, offer.zone, terms) for terms in (offer.capacity_type, ON_DEMAND))
         if (own and own.price is not None) or any(price is not None for price in stated):
             return offer
-        if host.labels.get(ACCELERATOR, _T4) != _T4:
-            self._with_other_gpus.add(name)
         gpus = Hardware(name=name, cpus=0, memory=0, gpus=_physical_gpus(host))
-        added = self._from_rates(gpus, offer.zone)
+        added = self._from_rates(gpus, offer.zone, host)
         if offer.capacity_type == SPOT:
             added *= 1 - self._spot_discount
         price = round(offer.price + added, 9)
         self.estimates.add((name, offer.capacity_type, price))
         return offer._replace(price=price)
 
-    def _from_rates(self, shape: Hardware, zone: str) -> float:
-        """Return the on-demand price by the built-in rates. Raises FieldError."""
+    def _from_rates(self, shape: Hardware, zone: str, host: _Node | None = None) -> float:
+        """Return the on-demand price by the built-in rates. `host` shows the GPU's model. Raises FieldError."""
         place = self._places.setdefault(shape.name, self._place or zone)
         if self._is_scaled(shape.name):
-            return round(generic.estimated_price(shape, self._place) * self._per_dollar, 9)
+            return round(_list_price(shape, self._place, host) * self._per_dollar, 9)
         if self.book.rows and self.book.currency != DEFAULT_CURRENCY:
             problem = f"has no on-demand price for {shape.name or 'nodes without a type'}"
             raise FieldError("spec.prices.file", f"{problem}, and no row to estimate one in {self.book.currency} from")
-        return generic.estimated_price(shape, place)
+        return _list_price(shape, place, host)
 
     def _is_scaled(self, name: str) -> bool:
         """Return whether a type's estimate follows the stated prices. Otherwise, a new type could seem to save."""
@@ -413,18 +409,14 @@ class InstanceTypes:
         for name, zone in offerings:
             price = self.price(name, zone, ON_DEMAND)
             shape = self.hardware(name) if name in self else generic.inferred(name)
-            if price and shape and (dollars := generic.estimated_price(shape, self._place)):
+            if price and shape and (dollars := _list_price(shape, self._place, self._typical(name, (), "linux"))):
                 ratios.append((name, price / dollars))
         return [(name, ratio) for name, ratio in ratios if family_of_type(name)] or ratios
-
-    def _has_rates(self, name: str) -> bool:
-        """Return whether the table prices all of a type. Of the GPUs that can be attached to N1, it has only the T4."""
-        return family_of_type(name) is not None and name not in self._with_other_gpus
 
     def estimation(self, sold: Collection[str]) -> Estimation:
         """Return what the on-demand prices of the types `sold` rest on, as far as they were estimated."""
         places = {name: place for name, place in self._places.items() if name in sold}
-        flat = {name for name in places if not self._has_rates(name)}
+        flat = {name for name in places if family_of_type(name) is None}
         scaled = set(filter(self._is_scaled, places))
         if scaled and not any(family_of_type(name) for name, _ in self._ratios):
             flat |= scaled
@@ -508,6 +500,10 @@ def _before_slicing(node: _Node, known: int) -> dict[str, str]:
     count = known or counted or max(round(whole), 1)
     physical = dict.fromkeys(advertised, 0) | {_NVIDIA: count}
     return {name: str(amount) for name, amount in physical.items() if amount != advertised.get(name, 0)}
+
+
+def _list_price(shape: Hardware, place: str, host: _Node | None) -> float:
+    return generic.estimated_price(shape, place, host.labels.get(ACCELERATOR, "") if host else "")
 
 
 def _physical_gpus(node: _Node) -> int:
