@@ -3,7 +3,7 @@
 import numpy as np
 import pytest
 
-from autoscaling.pools.objects import AWS, dumped_node, load, needs, node_pool
+from autoscaling.pools.objects import AWS, dumped, dumped_node, load, needs, node_pool
 from stowplan_autoscaling.experiment.capacity.bounds import Room
 from stowplan_autoscaling.experiment.capacity.cuts import cuts_of
 
@@ -80,3 +80,22 @@ def test_a_pool_loses_nothing_with_types_that_it_does_not_run(tmp_path):
     pools = (node_pool(needs(AWS + "category", "In", *names), limits={"cpu": "100"}) for names in ("gmr", "m"))
     before, after = (load(tmp_path, pool, dumped_node(), catalog="") for pool in pools)
     assert not cuts_of(before, after, None).pools
+
+
+@pytest.mark.parametrize(("today", "limit"), [("29", "17"), ("100", "100"), ("110", "110")])
+def test_a_pod_limit_above_that_of_the_network_interfaces_stays(tmp_path, today, limit):
+    node = dumped_node(pool="", pods=today, **{"eks.amazonaws.com/nodegroup": "main"})
+    (group,) = edited(tmp_path, node, instanceType="t3.medium").pools
+    (pool,) = load(tmp_path, node_pool(needs(AWS + "family", "In", "t3")), dumped_node(pods=today), catalog="").pools
+    machines = [machine for machine in (*group.types, *pool.types) if machine.name == "t3.medium"]
+    assert [machine.allocatable["pods"] for machine in machines] == [limit, limit]
+
+
+@pytest.mark.parametrize(("dropped", "is_replaced"), [("5", True), ("7", False)])
+def test_gpu_nodes_do_not_take_the_place_of_a_disallowed_family(tmp_path, dropped, is_replaced):
+    gpu_node = dumped_node("n2", "g4dn.xlarge")
+    gpu_node["status"]["allocatable"][GPU] = "1"
+    candidates = [{"name": "x", "objects": [node_pool(needs(AWS + "generation", "NotIn", dropped))]}]
+    objects = dumped(node_pool()), dumped_node(), gpu_node
+    (pool,) = load(tmp_path, *objects, catalog="", candidates=candidates, candidate="x").pools
+    assert ("m6a.large" in {machine.name for machine in pool.preferred_types}) == is_replaced

@@ -3,7 +3,8 @@
 import pytest
 
 from autoscaling.cosim.scenes import deployment
-from autoscaling.pools.objects import AWS, CATALOG, dumped, dumped_node, load, needs, node_pool
+from autoscaling.pools.objects import AWS, CATALOG, TYPE, ZONE, dumped, dumped_node, load, needs, node_pool
+from stowplan_autoscaling.inputs.errors import InputError
 
 FAMILY, BANDWIDTH = AWS + "family", AWS + "network-bandwidth"
 NEURON, HUGE = {"aws.amazon.com/neuron": "1"}, {"memory": "1500Gi"}
@@ -29,8 +30,19 @@ def lacking(loaded):
         (needs(AWS + "cpu", "In", "4"), {}, NEURON, ["inf"]),
         (GENERAL, {FAMILY: "m5zn"}, {}, ["m5zn"]),
         (GENERAL, {FAMILY: "x2idn"}, {}, []),
-        (needs(FAMILY, "In", "m5", "x2idn"), {}, {"cpu": "2000"}, []),
+        (needs(FAMILY, "In", "m5", "u7i-12tb"), {}, {"cpu": "2000"}, []),
         (needs(FAMILY, "In", "m5", "x2idn"), {}, {"nvidia.com/gpus": "1"}, []),
+        (needs(FAMILY, "In", "m5", "m5dn"), {}, {"cpu": "500"}, []),
+        (needs(FAMILY, "In", "m5", "u7i-12tb"), {}, {"cpu": "500"}, ["u7i-12tb"]),
+        (needs(FAMILY, "In", "m5", "m5dn"), {}, {"nvidia.com/gpu": "1"}, []),
+        (needs(FAMILY, "In", "m5", "m5dn", "p3"), {}, {"nvidia.com/gpu": "1"}, ["p3"]),
+        (needs(FAMILY, "In", "m5", "m5dn"), {ZONE: "us-east-1f"}, {}, []),
+        (needs(TYPE, "In", "m5.large", "z1d.xlarge"), {}, {"cpu": "8"}, []),
+        (needs(TYPE, "In", "m5.large", "z1d.3xlarge"), {}, {"cpu": "8"}, ["z1d.3xlarge"]),
+        (needs(TYPE, "In", "m5.large", "m5dn.xlarge"), {}, {"memory": "20Gi"}, []),
+        (GENERAL, {TYPE: "m5.xlarg"}, {}, []),
+        (GENERAL, {TYPE: "m5.metal"}, {}, ["m5.metal"]),
+        (GENERAL, {TYPE: "m5zn.3xlarge"}, {}, ["m5zn.3xlarge"]),
         (GENERAL, {}, NEURON, []),
         (GENERAL, {BANDWIDTH: "25000"}, {}, [BANDWIDTH]),
     ],
@@ -43,9 +55,19 @@ def test_a_gap_names_what_the_table_lacks_for_a_pod(tmp_path, requirement, selec
     assert lacking(load(tmp_path, *objects, catalog=CATALOG)) == []
 
 
-def test_a_move_to_a_family_that_the_table_lacks_is_not_evaluated(tmp_path):
-    candidates = [{"name": "x", "objects": [node_pool(needs(FAMILY, "In", "x2idn"))]}]
-    loaded = load(tmp_path, dumped(node_pool(GENERAL)), dumped_node(), catalog="", candidates=candidates, candidate="x")
+def moved(folder, requirement):
+    candidates = [{"name": "x", "objects": [node_pool(requirement)]}]
+    return load(folder, dumped(node_pool(GENERAL)), dumped_node(), catalog="", candidates=candidates, candidate="x")
+
+
+def test_a_move_to_a_misspelt_type_is_an_error(tmp_path):
+    with pytest.raises(InputError, match=r"did you mean m5\.xlarge"):
+        moved(tmp_path, needs(TYPE, "In", "m5.xlarg"))
+
+
+@pytest.mark.parametrize("requirement", [needs(FAMILY, "In", "x2idn"), needs(TYPE, "In", "z1d.xlarge")])
+def test_a_move_to_a_family_that_the_table_lacks_is_not_evaluated(tmp_path, requirement):
+    loaded = moved(tmp_path, requirement)
     assert [(gap.code, gap.bears_on) for gap in loaded.gaps] == [("type-not-known", "Always")]
 
 
@@ -67,3 +89,9 @@ def test_a_node_may_show_a_label_for_the_larger_sizes_of_its_family(tmp_path, re
     node = dumped_node(**{requirement["key"]: value})
     (pool,) = load(tmp_path, node_pool(GENERAL, requirement), node, catalog="").pools
     assert pool.unchecked_labels.keys() & {"m5.xlarge", "m6i.xlarge"} == unchecked
+
+
+def test_a_node_shows_a_label_for_the_siblings_of_its_family(tmp_path):
+    node = dumped_node(**{AWS + "tenancy": "default"})
+    (pool,) = load(tmp_path, node_pool(needs(AWS + "tenancy", "In", "default")), node, catalog="").pools
+    assert pool.unchecked_labels.keys() & {"c5.xlarge", "c6i.xlarge"} == {"c6i.xlarge"}

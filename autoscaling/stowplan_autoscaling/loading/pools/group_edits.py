@@ -16,6 +16,8 @@ from stowplan_autoscaling.loading.known import labels_of_node
 from stowplan_autoscaling.loading.manifests import Manifest
 from stowplan_autoscaling.loading.owners import at
 from stowplan_autoscaling.prices.generic import inferred
+from stowplan_autoscaling.prices.rates import family_of_type
+from stowplan_autoscaling.prices.reservations import PODS, capacity_of
 from stowplan_autoscaling.spec.cluster import Taint
 from stowplan_autoscaling.spec.group_edits import GroupEdit
 from stowplan_autoscaling.spec.node_pools import NodePool
@@ -23,6 +25,7 @@ from stowplan_autoscaling.spec.simulation import SimulationSpec
 from stowplan_autoscaling.supply.pools import SPOT, Pool
 from stowplan_autoscaling.text.terms import Term
 from stowplan_scheduler.names import ZONE_LABEL
+from stowplan_scheduler.quantity import parse_quantity
 
 from .instance_types import InstanceTypes, unknown_type
 from .members import offering_of
@@ -30,8 +33,8 @@ from .members import offering_of
 OUTDATED: Final = "stowplan.io/outdated"
 """A run drains the nodes with this annotation, and replaces them as far as their group's maximum allows."""
 
-PREFIX_DELEGATION: Final = ("110", "250")
-"""On AWS these pod limits are a setting of the group. Others follow from the network interfaces of the type."""
+_PREFIX_DELEGATION: Final = ("110", "250")
+"""On AWS these pod limits are a setting, even on a type whose network interfaces allow more."""
 
 
 def is_edited(pool: str, spec: SimulationSpec) -> bool:
@@ -128,10 +131,20 @@ def with_outdated_nodes(pool: Pool, members: Sequence[Manifest]) -> Pool:
         return pool
     pool = replace(pool, drifted=frozenset(node.name for node in outdated))
     limit = str(at(outdated[0].value, "status", "allocatable").get("pods") or "")
-    if not limit or (limit not in PREFIX_DELEGATION and not service_of_group(pool.spec.labels).sets_pod_limit):
+    if not limit or not (has_raised_pod_limit(outdated[0]) or service_of_group(pool.spec.labels).sets_pod_limit):
         return pool
     types = (
         replace(kind, capacity={**kind.capacity, "pods": limit}, allocatable={**kind.allocatable, "pods": limit})
         for kind in pool.types
     )
     return replace(pool, types=tuple(types))
+
+
+def has_raised_pod_limit(node: Manifest) -> bool:
+    """Return whether a node's pod limit is a setting, and does not follow from the network interfaces of its type."""
+    limit = str(at(node.value, "status", "allocatable").get(PODS) or 0)
+    if limit in _PREFIX_DELEGATION:
+        return True
+    name = offering_of(labels_of_node(node)).instance_type
+    shape = inferred(name) if family_of_type(name) else None
+    return shape is not None and parse_quantity(limit) > capacity_of(shape)[PODS]

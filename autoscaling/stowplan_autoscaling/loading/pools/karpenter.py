@@ -18,7 +18,7 @@ from stowplan_autoscaling.loading.manifests import Manifest
 from stowplan_autoscaling.loading.pool_objects import CLAIM, KARPENTER, POOL, PoolObjects, group_of
 from stowplan_autoscaling.loading.validation.node_labels import check_key, check_taints, check_value
 from stowplan_autoscaling.loading.workloads.pool_use import pods_of, wants_windows
-from stowplan_autoscaling.prices.rates import cloud_rates
+from stowplan_autoscaling.prices.rates import cloud_rates, family_of_type
 from stowplan_autoscaling.spec.cluster import Taint
 from stowplan_autoscaling.spec.errors import field_error, some_of
 from stowplan_autoscaling.spec.gaps import Notices, new_gap
@@ -33,7 +33,7 @@ from stowplan_scheduler.objects import Taint as NodeTaint
 from stowplan_scheduler.quantity import parse_quantity
 
 from .from_spec import given_nodes, machines_of
-from .group_edits import PREFIX_DELEGATION
+from .group_edits import has_raised_pod_limit
 from .instance_types import InstanceTypes, NodeClass
 from .karpenter_flags import KarpenterFlags
 from .members import completed, members_of
@@ -188,8 +188,8 @@ class KarpenterPools:
         try:
             allowed, open_pool = allowed_types(of_types, types, node_class, notes, running, of_types_before)
         except FieldError as error:
-            # A single type that is not known is likely a typo, and its error suggests the right name.
-            if unlisted and wanted.get(keys.INSTANCE_TYPE).complement and unlisted.lacking(wanted):
+            # An unknown size of a built-in family is likely a typo, and its error suggests the right name.
+            if unlisted and any(family_of_type(name) is None for name, _ in unlisted.lacking(wanted)):
                 raise UnlistedError(error.field, error.message) from None
             raise UnusableError(error.field, error.message) from None
         try:
@@ -384,7 +384,7 @@ def _with_pod_limit(node_class: NodeClass, members: Mapping[str, Manifest], *, i
     """
     limits = {str(_mapping(_mapping(node.value, "status"), "capacity").get("pods")) for node in members.values()}
     is_setting = node_class.cloud in {"azure", "gcp"} or (
-        node_class.cloud == "aws" and is_unseen and limits.issubset(PREFIX_DELEGATION)
+        node_class.cloud == "aws" and is_unseen and any(map(has_raised_pod_limit, members.values()))
     )
     is_default = is_setting and node_class.settings.max_pods is None and not node_class.before
     if not is_default or len(limits) != 1 or not min(limits).isdecimal():

@@ -51,7 +51,8 @@ class OpenPool:
             more = list(self._widely_sold(with_gpus=False)) or list(self._widely_sold(with_gpus=True))
             names = self._allowed(self._types.names)
         elif allowed_before is not None:
-            more = list(self._widely_sold(with_gpus=False, passed_over=allowed_before))
+            keeps_only_gpus = all(map(self._has_gpus, names)) and not all(map(self._has_gpus, own))
+            more = list(self._widely_sold(with_gpus=False, passed_over=None if keeps_only_gpus else allowed_before))
         else:
             more = []
         return names + [name for group in more for name in group]
@@ -59,7 +60,7 @@ class OpenPool:
     def of_other_pools(self) -> list[str]:
         """Return the types that a pool without nodes takes over. GPU nodes alone show no choice for other pods."""
         names = [name for name in self._types.of_karpenter if self._allowed([name, *self._siblings([name])])]
-        if all(self._types.hardware(name).gpus for name in names) and any(self._widely_sold(with_gpus=False)):
+        if all(map(self._has_gpus, names)) and any(self._widely_sold(with_gpus=False)):
             return []
         return names
 
@@ -68,13 +69,13 @@ class OpenPool:
         names = {name for families in self._groups.values() for name in self._names(families)}
         names.update(self._types.names, self._guessed)
         others = machines(self._allowed(names - {machine.name for machine in pool.types}))
-        factor = _BESIDE_GPUS if any(map(self._has_gpus, pool.types)) else _LAST_RESORT
+        factor = _BESIDE_GPUS if any(self._has_gpus(machine.name) for machine in pool.types) else _LAST_RESORT
         # The smallest types cost so little that no factor alone keeps a small pod on the pool's own.
         floor = min(map(_price, pool.types))
-        factors = {
-            machine.name: factor if self._has_gpus(machine) or not _price(machine) else factor + floor / _price(machine)
-            for machine in others
-        }
+        factors = {machine.name: float(factor) for machine in others}
+        for machine in others:
+            if _price(machine) and not self._has_gpus(machine.name):
+                factors[machine.name] += floor / _price(machine)
         return replace(pool, types=(*pool.types, *others), last_resort=factors)
 
     def _siblings(self, names: Iterable[str]) -> list[str]:
@@ -83,8 +84,8 @@ class OpenPool:
         groups |= {group.removesuffix("-flex") for group in groups}
         return self._names(family for group in self._groups if group in groups for family in self._groups[group])
 
-    def _has_gpus(self, machine: MachineType) -> bool:
-        return self._types.hardware(machine.name).gpus > 0
+    def _has_gpus(self, name: str) -> bool:
+        return self._types.hardware(name).gpus > 0
 
     def _widely_sold(self, *, with_gpus: bool, passed_over: Filter | None = None) -> Iterator[list[str]]:
         """Yield the allowed types of the table's first group that has any, for each architecture and GPU model."""

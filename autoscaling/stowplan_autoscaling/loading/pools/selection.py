@@ -13,7 +13,7 @@ from stowplan_autoscaling.loading.known import labels_of_node
 from stowplan_autoscaling.loading.manifests import Manifest
 from stowplan_autoscaling.prices import generic
 from stowplan_autoscaling.prices.hardware import TYPE_PREFIXES, cloud_of
-from stowplan_autoscaling.prices.rates import cloud_rates, family_name
+from stowplan_autoscaling.prices.rates import cloud_rates, family_name, family_of_type
 from stowplan_autoscaling.spec.errors import some_of
 from stowplan_autoscaling.supply.karpenter.labels import ARCH, INSTANCE_TYPE, OS, ZONE
 from stowplan_autoscaling.supply.karpenter.requirement import Requirement, exists
@@ -60,10 +60,10 @@ def unchecked_labels(requirements: Sequence[Requirement], pool: Pool, types: Ins
     running = [machine for machine in pool.types if machine.name not in types.inferred]
 
     def is_shown(requirement: Requirement, name: str) -> bool:
-        """Return whether a node of the same family shows it. An amount, such as bandwidth, grows with the size."""
+        """Return whether a node of the family or a sibling shows it. An amount, such as bandwidth, grows with size."""
         for peer in running:
             value = peer.labels.get(requirement.key)
-            if value is None or family_name(peer.name) != family_name(name):
+            if value is None or _group_of(peer.name) != _group_of(name):
                 continue
             is_minimum = requirement.complement and requirement.lte is None
             if not value.isdecimal() or (is_minimum and types.hardware(name).cpus >= types.hardware(peer.name).cpus):
@@ -78,6 +78,11 @@ def unchecked_labels(requirements: Sequence[Requirement], pool: Pool, types: Ins
         if requirement.key not in machine.labels and _is_unknown(requirement.key, machine.labels)
         if requirement._replace(min_values=None) != exists(requirement.key) and not is_shown(requirement, machine.name)
     }
+
+
+def _group_of(name: str) -> str:
+    family = family_of_type(name)
+    return family.group if family else family_name(name)
 
 
 def is_about_types(key: str, types: InstanceTypes) -> bool:
@@ -109,7 +114,7 @@ def allowed_types(
         return [name for earlier in before for name in allowed(earlier, candidates)]
 
     known, open_pool = types.names, None
-    if not types.catalog.hardware and not types.catalog.complete:
+    if not types.has_catalog:
         is_priced = bool(types.book.rows) or any(types.price(name, "", ON_DEMAND) is not None for name in known)
         named = types.assume(filter(None, map(generic.inferred, _named(requirements))))
         in_book = [row.instance_type for row in types.book.rows if _OFFERED_BY_A_BOOK.fullmatch(row.instance_type)]
@@ -134,7 +139,7 @@ def allowed_types(
     found = _meeting(requirements, known, types, node_class)
     if not found:
         raise FieldError("", _why_none(requirements, [*known, *types.inferred], types, node_class))
-    if types.inferred.isdisjoint(found) and not (types.catalog.hardware or types.catalog.complete or types.has_own):
+    if types.inferred.isdisjoint(found) and not (types.has_catalog or types.has_own):
         warnings.append(f"there is no catalog, so it can only buy {some_of(list(found))}; name one with {Term.CATALOG}")
     real = [labels for name, labels in found.items() if name not in types.inferred]
     for key in (each.key for each in requirements):
