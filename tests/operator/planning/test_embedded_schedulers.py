@@ -116,3 +116,20 @@ def test_the_scheduler_of_a_chart_runs_beside_the_default_one(tmp_path, has_own_
     profiles = running_schedulers(cluster.objects, {}).profiles
     assert profiles.pop("packer") == {"schedulerName": "packer"}
     assert list(profiles.values()) == (SPREAD["profiles"] if has_own_default else [])
+
+
+def test_a_scheduler_with_an_extender_is_not_assumed_to_run_without_it():
+    extender = {"urlPrefix": "https://extender.invalid", "filterVerb": "filter"}
+    data = {"config.yaml": yaml.safe_dump(configuration(schedulerName="gpus") | {"extenders": [extender]})}
+    chart = {"apiVersion": "v1", "kind": "ConfigMap", "metadata": {"name": "gpus", "namespace": "shop"}, "data": data}
+    scheduler = workload("Deployment", "gpus", 1, volumes=[{"name": "config", "configMap": {"name": "gpus"}}])
+    assert not second_schedulers([chart, scheduler], [])
+
+
+def test_a_partial_patch_matters_to_a_pull_request_only_if_it_changes(tmp_path):
+    def side(name, value):
+        patch = [{"op": "add", "path": "/cluster/scheduler/config/profiles/-", "value": value}]
+        return read_side([saved(tmp_path / name, patch)], is_compared=True).others
+
+    assert side("base.yaml", KEY) == side("same.yaml", KEY) != side("edited.yaml", {})
+    assert KEY not in str(side("base.yaml", KEY))

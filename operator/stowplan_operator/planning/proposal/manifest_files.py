@@ -96,7 +96,7 @@ def read_side(paths: Sequence[str], *, is_compared: bool, texts: Mapping[str, st
             piped: bytes | None = texts[path].encode(errors="replace")
         else:
             piped = contents_of(path) if path in paths and (path == STDIN or Path(path).is_fifo()) else None
-        if talos := _talos_file(path, piped, source):
+        if talos := _talos_file(path, piped, source, is_compared=is_compared):
             of_talos[source] = talos
             continue
         skipped: list[str] = []
@@ -123,7 +123,7 @@ def read_side(paths: Sequence[str], *, is_compared: bool, texts: Mapping[str, st
     return side
 
 
-def _talos_file(path: str, piped: bytes | None, source: str) -> TalosFile | None:
+def _talos_file(path: str, piped: bytes | None, source: str, *, is_compared: bool) -> TalosFile | None:
     """Return what counts of a Talos configuration, or None for any other file. Raises InputError."""
     if piped is None and not Path(path).is_file():
         return None
@@ -133,7 +133,13 @@ def _talos_file(path: str, piped: bytes | None, source: str) -> TalosFile | None
     except InputError:
         # The reader of manifests reports this, or skips the file.
         return None
-    return read_talos([value for _, value in documents], source)
+    try:
+        return read_talos([value for _, value in documents], source)
+    except InputError:
+        if not is_compared:
+            raise
+        # A file that cannot be read matters only if it changes.
+        return TalosFile(other_settings=[("", _checksum(data))])
 
 
 def _add_talos(files: Mapping[str, TalosFile], side: Side, *, is_compared: bool) -> None:

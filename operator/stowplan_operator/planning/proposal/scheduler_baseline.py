@@ -14,7 +14,7 @@ from stowplan_autoscaling.inputs.formats.json_reader import plain_documents
 from stowplan_autoscaling.inputs.formats.sources import STDIN, Progress, open_source
 from stowplan_autoscaling.inputs.keys import Key
 from stowplan_autoscaling.inputs.leaves import Object
-from stowplan_autoscaling.inputs.scheduler_files import profiles_by_name, without_talos
+from stowplan_autoscaling.inputs.scheduler_files import without_talos
 from stowplan_autoscaling.loading.owners import at, entries, template_in
 from stowplan_autoscaling.loading.schedulers.routing import Routing, profile_label
 from stowplan_autoscaling.loading.schedulers.running import (
@@ -79,9 +79,11 @@ def second_schedulers(objects: Sequence[Object], warnings: list[str]) -> dict[st
     holders = {str(key_of(value)): [value] for value in maps if key_of(value) in mounted}
     profiles: dict[str, Object] = {}
     for document in _active_documents(holders, load_third_party(), warnings):
+        if at(document.configuration).get("extenders"):
+            # A run calls no extender, so the pods that request its resources would seem to fit no node.
+            continue
         if names := sorted(document.profiles.keys() - {DEFAULT_SCHEDULER_NAME}):
-            stored = profiles_by_name(_stored(document, warnings))
-            profiles |= {name: stored[name] for name in names}
+            profiles |= {name: document.profiles[name] for name in names}
             warnings.append(f"the cluster is assumed to run {some_of(names)} as in {document.source}")
     return profiles
 
