@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterator, Mapping
+from collections.abc import Iterable, Iterator, Mapping
 from dataclasses import dataclass, replace
 from hashlib import sha256
 from typing import TYPE_CHECKING, Any, Final, NamedTuple
@@ -103,8 +103,7 @@ def scheduling_change(before: LoadedSimulation, after: LoadedSimulation) -> Sche
     """Return how a candidate schedules otherwise, or None if no rehearsed rollout could show that."""
     records = records_between(before, after)
     of_scheduling = [record for record in records if _is_of_scheduling(record)]
-    bearing = [record for record in records if record.bearing in {"capacity", "unknown"}]
-    rest = [record for record in bearing if not _is_of_scheduling(record)]
+    rest = other_edits(records)
     named = {side.scheduler_name for side in after.spec.candidates if side.name == after.candidate} - {""}
     if not of_scheduling and (rest or not named):
         return None
@@ -150,6 +149,11 @@ def scheduling_change(before: LoadedSimulation, after: LoadedSimulation) -> Sche
         names_profile=bool(named),
         is_whole_change=not rest,
     )
+
+
+def other_edits(records: Iterable[ChangeRecord]) -> list[ChangeRecord]:
+    """Return the edits that may bear on capacity, and do not change how pods are scored or routed."""
+    return [record for record in records if record.bearing in {"capacity", "unknown"} and not _is_of_scheduling(record)]
 
 
 def used_profiles(loaded: LoadedSimulation) -> set[str]:

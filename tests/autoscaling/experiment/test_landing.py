@@ -65,7 +65,7 @@ def test_the_screen_has_four_rows_and_the_others_are_folded(details, shown):
     effect = AfterReleases(is_whole_change=True, landings=(ROW,) * 6, unclear_landings=(ROW,))
     tables = list(landing_tables([SimpleNamespace(after_releases=effect)], details=details))
     assert [(len(table.rows), table.is_folded) for table in tables] == [(shown, False), (6 - shown, True), (1, True)]
-    assert [cell.text for cell in tables[0].rows[0]] == ["Most free memory on one node", "1.0 GiB", "4.0 GiB"]
+    assert [cell.text for cell in tables[0].rows[0]] == ["Most free memory on one of their nodes", "1.0 GiB", "4.0 GiB"]
 
 
 @pytest.mark.parametrize(

@@ -123,3 +123,12 @@ def test_the_rest_of_a_mixed_change_keeps_its_step_on_a_managed_cluster(tmp_path
     step = ask(tmp_path, cluster, change, "--set=deploy/model-0:replicas=2").partition("Next:")[2]
     assert "--to eks" in step
     assert "Then apply the rest of" in step
+
+
+def test_the_saving_of_another_edit_does_not_show_that_a_profile_packs(tmp_path):
+    cluster = Cluster(3)
+    for node in cluster.of("Node"):
+        node["metadata"]["labels"][EKS] = "main"
+    text = ask(tmp_path, cluster, MOST_ALLOCATED, "--set=nodegroup/main:size=2", "--details")
+    assert "Saves" in text
+    assert "is outweighed by" in text

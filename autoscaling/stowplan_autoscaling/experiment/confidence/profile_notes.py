@@ -7,7 +7,8 @@ from typing import TYPE_CHECKING, Any, Final
 
 from msgspec.structs import replace
 
-from stowplan_autoscaling.diff.scheduling import used_profiles
+from stowplan_autoscaling.diff.loaded import records_between
+from stowplan_autoscaling.diff.scheduling import other_edits, used_profiles
 from stowplan_autoscaling.ecosystem.clouds import service_of
 from stowplan_autoscaling.ecosystem.clouds.gcp import GKE
 from stowplan_autoscaling.inputs.managed_schedulers import PROVIDERS
@@ -48,7 +49,8 @@ def profile_notes(plan: Plan, candidate: str, releases: AfterReleases | None, *,
     if idle := sorted(new.keys() - old.keys() - used_profiles(after) - {DEFAULT_SCHEDULER_NAME}):
         remedy = f"to route pods to a profile, plan it alone with {Term.SCHEDULER_FOR} NAMESPACE"
         notes.append(note("idle-profile", f"no pod uses {some_of(idle)} yet", remedy=remedy))
-    if not _has_packed(releases, saves=saves):
+    saves_alone = saves and not other_edits(records_between(before, after))
+    if not _has_packed(releases, saves=saves_alone):
         for name, profile in changed.items():
             if weak := weak_packing(profile):
                 reason = f"in the profile {name}, {weak.reason}"

@@ -26,8 +26,8 @@ _WORDS: Final[dict[LandingFigure, _Words]] = {
     "spot-share": _Words("Share of pods on spot nodes", "the share of pods on spot nodes"),
     "pool-share": _Words("Share of pods in pool {}", "the share of pods in pool {}"),
     "label-share": _Words("Share of pods on {}", "the share of pods on nodes with {}"),
-    "fullest-node": _Words("Fullest node, by {} requests", "the {} requests of the fullest node"),
-    "most-free": _Words("Most free {} on one node", "the most free {} on one node"),
+    "fullest-node": _Words("Their fullest node, by {} requests", "the {} requests of the pods' fullest node"),
+    "most-free": _Words("Most free {} on one of their nodes", "the most free {} on one of the pods' nodes"),
 }
 
 
