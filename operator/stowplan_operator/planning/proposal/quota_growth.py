@@ -2,8 +2,9 @@
 
 from __future__ import annotations
 
-from collections.abc import Sequence
-from typing import NamedTuple
+import re
+from collections.abc import Iterator, Sequence
+from typing import TYPE_CHECKING, NamedTuple
 
 import msgspec
 
@@ -20,12 +21,19 @@ from stowplan_autoscaling.cluster.objects.quota import (
 from stowplan_autoscaling.cluster.pods import ClusterPod
 from stowplan_autoscaling.fitting.snapshot import Object, key_of
 from stowplan_autoscaling.inputs.decode import without_nulls
-from stowplan_autoscaling.inputs.keys import Key
-from stowplan_autoscaling.loading.owners import put
+from stowplan_autoscaling.inputs.keys import REPLICATED, Key
+from stowplan_autoscaling.loading.owners import at, image_names, put, template_in
 from stowplan_autoscaling.spec.errors import some_of
 from stowplan_autoscaling.text.terms import Term
 from stowplan_scheduler.defaulting import default_pod
 from stowplan_scheduler.quantity import QuantityError
+
+from .base import three_way_merged
+from .base_index import BaseIndex, base_key, live_replicas
+from .sizes import REPLICAS, amounts_of, in_milli
+
+if TYPE_CHECKING:
+    from stowplan_operator.planning.recorded_use import RecordedUse
 
 
 class Pods(NamedTuple):
@@ -43,6 +51,38 @@ class Growth(NamedTuple):
     after: Pods
     needs_no_surge: bool
     """Whether only its new replicas let a rollout finish without room for one more pod."""
+
+
+def growth_of_others(base: BaseIndex, namespace: str, recorded: RecordedUse) -> Iterator[Growth]:
+    """Yield the other workloads of a namespace to which a sync gives more pods, or pods of another size."""
+    for key, (written, *_) in base.versions.items():
+        is_neighbour = key.namespace == namespace and key.simulated.kind in {*REPLICATED, "DaemonSet"}
+        if not is_neighbour or key in base.resized or base.is_deleted(key) or not template_in(written):
+            continue
+        live = base.live.get(key) or _predecessor(base, written)
+        present, amounts = amounts_of(live or written), amounts_of(written)
+        is_resized = any(in_milli(amounts[name]) != in_milli(present.get(name)) for name in amounts if name != REPLICAS)
+        before, after = live_replicas(live), base.synced_replicas(key, recorded)
+        if (is_resized or before != after) and base.is_deployed(key):
+            old, new = (at(template_in(version), "spec") for version in (live or written, written))
+            needs_no_surge = _may_stop_a_pod(written, after) and not _may_stop_a_pod(written, before)
+            yield Growth(key, Pods(old, before), Pods(three_way_merged(old, None, new), after), needs_no_surge)
+
+
+def _predecessor(base: BaseIndex, written: Object) -> Object | None:
+    """Return the cluster's workload that the base has renamed to this one, if there is one."""
+    for key, live in base.live.items():
+        is_gone = (key.kind, key.namespace) == base_key(written)[:2] and key not in base.versions
+        if is_gone and image_names(template_in(live)) == image_names(template_in(written)):
+            return live
+    return None
+
+
+def _may_stop_a_pod(workload: Object, replicas: int) -> bool:
+    """Return whether a rollout may stop an old pod first. A percentage of maxUnavailable is rounded down."""
+    allowed = str(at(workload, "spec", "strategy", "rollingUpdate").get("maxUnavailable", "25%"))
+    percentage = re.fullmatch(r"(\d+)%", allowed)
+    return int(percentage[1]) * replicas >= 100 if percentage else allowed != "0"
 
 
 def with_growth(
