@@ -17,7 +17,7 @@ from stowplan_autoscaling.inputs.keys import Key
 from stowplan_autoscaling.inputs.leaves import changed_leaves
 from stowplan_autoscaling.inputs.replica_bounds import SCALER_GROUPS
 from stowplan_autoscaling.loading.manifests import Files, Manifests
-from stowplan_autoscaling.loading.owners import at, template_in
+from stowplan_autoscaling.loading.owners import at, controller_in, template_in
 from stowplan_autoscaling.loading.typed import check_manifest
 
 from .base import is_read
@@ -81,6 +81,18 @@ class BaseIndex:
                 workload = _workload_of(value)
                 keys += [workload, *map(base_key, self.scalers.get(workload, ()))]
         return [key for key in dict.fromkeys(keys) if key in self.versions and not self.is_deleted(key)]
+
+    def replaced_scaler(self, key: Key) -> Object | None:
+        """Return a manifest of the cluster's autoscaler whose workload the base gives to this new one, if any."""
+        if key.kind not in SCALER_GROUPS:
+            return None
+        for scaler in self.scalers[_workload_of(self.versions[key][0])]:
+            other = _real_key(scaler)
+            is_unwritten = other in self.live and other not in self.versions and other not in self.edits
+            if is_unwritten and not controller_in(scaler):
+                manifest = {field: scaler.get(field) for field in ("apiVersion", "kind", "spec")}
+                return manifest | {"metadata": {"name": other.name, "namespace": other.namespace}}
+        return None
 
     def is_deleted(self, key: Key) -> bool:
         """Return whether the change deletes an object."""

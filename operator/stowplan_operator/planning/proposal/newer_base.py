@@ -8,6 +8,7 @@ from __future__ import annotations
 import json
 from collections.abc import Iterator, Sequence
 from copy import deepcopy
+from itertools import product
 from typing import TYPE_CHECKING, Final
 
 import msgspec
@@ -27,7 +28,7 @@ from .base_index import CLASSES, NODE_CLASSES, BaseIndex, base_key
 from .quota_growth import growth_of_others, with_growth
 from .reverted_limits import has_new_template
 from .server_fields import with_server_fields
-from .sizes import CONTAINER_LISTS, REPLICAS, amounts_of, containers_in, in_milli, sizes_of
+from .sizes import CONTAINER_LISTS, REPLICAS, SIZE_PARTS, amounts_of, containers_in, in_milli, sizes_of
 
 if TYPE_CHECKING:
     from stowplan_autoscaling.diff.manifests import Entry
@@ -66,6 +67,8 @@ class NewerBase:
             older: Object | None
             if key in self._base.live:
                 older, differences = self._with_live_sizes(key, recorded)
+            elif replaced := self._base.replaced_scaler(key):
+                older, differences = replaced, [f"in place of {base_key(replaced)}"]
             elif key in self._base.edits:
                 # It is applied whole anyway.
                 continue
@@ -152,7 +155,7 @@ class NewerBase:
         )
         stored, running = sizes_of(redact(deepcopy(written))), containers_in(live).keys()
         added = containers_in(written).keys() - running
-        differences = []
+        differences = _restore_dropped_sizes(older, live)
         for name, size in sizes_of(older).items():
             amount = size.holder[size.key]
             is_same = in_milli(amount) == in_milli(present.get(name))
@@ -172,6 +175,23 @@ class NewerBase:
                 pod[part] = [container for container in entries(pod, part) if container.get("name") not in added]
             differences += [f"container {name}" for name in sorted(added)]
         return older, differences
+
+
+def _restore_dropped_sizes(older: Object, live: Object) -> list[str]:
+    """Give a workload of the base the cluster's requests and limits that Git must have dropped, and name those.
+
+    A size that only the cluster has survives a sync, but no pod can have a request above its limit.
+    """
+    differences = []
+    for name, container in containers_in(older).items():
+        written, present = at(container, "resources"), at(containers_in(live).get(name), "resources")
+        requests, limits = (at(present, part) | at(written, part) for part in ("requests", "limits"))
+        conflicts = [resource for resource in requests if is_lower(limits.get(resource), requests[resource])]
+        for resource, (part, word) in product(conflicts, SIZE_PARTS):
+            if resource not in at(written, part) and (amount := at(present, part).get(resource)):
+                written[part] = at(written, part) | {resource: amount}
+                differences.append(_difference(f"{resource} {word} of {name}", amount, None))
+    return differences
 
 
 def _with_recorded_spec(policy: Object, live: Object) -> Object:

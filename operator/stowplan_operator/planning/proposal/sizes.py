@@ -11,6 +11,7 @@ from stowplan_scheduler.quantity import QuantityError, parse_quantity
 
 REPLICAS: Final = "replicas"
 CONTAINER_LISTS: Final = ("containers", "initContainers")
+SIZE_PARTS: Final = (("requests", "request"), ("limits", "limit"))
 _COUNTS: Final = (REPLICAS, "minReplicas", "maxReplicas", "minReplicaCount", "maxReplicaCount", "idleReplicaCount")
 _DEFAULTS: Final = {REPLICAS: 1, "minReplicas": 1, "minReplicaCount": 0, "maxReplicaCount": 100}
 _SOURCES: Final = ("resource", "containerResource", "pods", "object", "external")
@@ -55,7 +56,7 @@ def _fields(value: Object) -> Iterator[tuple[str, Size]]:
     for count in _COUNTS:
         yield count, Size(spec, count)
     for name, owner in {"": at(template_in(value), "spec"), **containers_in(value)}.items():
-        for part, word in (("requests", "request"), ("limits", "limit")):
+        for part, word in SIZE_PARTS:
             amounts = at(owner, "resources", part)
             for resource in amounts:
                 yield f"{resource} {word} of {name or 'the pod'}", Size(amounts, resource, name)
