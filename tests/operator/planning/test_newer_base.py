@@ -10,6 +10,7 @@ from stowplan_autoscaling.experiment.checks.static import static_findings
 from stowplan_autoscaling.loading.demand.timeline import as_recorded
 from stowplan_operator.planning import Inputs, Proposal, prepared
 from support.commands import invoke
+from support.drill_clusters import Cluster
 from support.pull_requests import CLASS, HPA, workload
 from support.weeks import MIB, TwoWeeks, on_weekdays
 
@@ -23,6 +24,7 @@ def budget(least=1, **names):
     return policy("PodDisruptionBudget", minAvailable=least, selector={"matchLabels": {"app": "web"}}, **names)
 
 
+APP = ("spec", "template", "spec", "containers", 0)
 WEB = workload(replicas=2)
 QUOTA = policy("ResourceQuota", hard={"requests.cpu": "4"})
 RANGE = policy("LimitRange", limits=[{"type": "Container", "max": {"cpu": "2"}}])
@@ -79,7 +81,7 @@ def api(replicas=1, **more):
 
 
 def sized(value, **resources):
-    return with_field(value, ("spec", "template", "spec", "containers", 0, "resources"), resources)
+    return with_field(value, (*APP, "resources"), resources)
 
 
 def scaler(least=1, most=9, target=50, name="web"):
@@ -103,6 +105,9 @@ def base_notes(side):
         pytest.param([quota(6), api()], [api(cpu="3")], True, id="larger pods"),
         pytest.param([quota(6)], [sized(api(), limits={"cpu": "3"})], True, id="a new neighbour with only a limit"),
         pytest.param([quota(6), api(), scaler(name="api")], [api(), scaler(3, name="api")], True, id="its minimum"),
+        pytest.param([quota(5), api(3)], [api(1)], False, id="room that a neighbour frees"),
+        pytest.param([quota(5), api(3)], [api(2)], True, id="which is too little"),
+        pytest.param([quota(7), api(2)], [workload(name, replicas=2) for name in "ab"], True, id="one becomes two"),
     ],
 )
 def test_growth_is_checked_against_the_quota_as_the_next_sync_leaves_it(write, cluster, merged, is_refused):
@@ -137,6 +142,8 @@ KUSTOMIZATION = {
         pytest.param([QUOTA, api()], [api(5), api(6), quota(1), quota(2)], id="several versions"),
         pytest.param([QUOTA, api()], [api(5), KUSTOMIZATION], id="an overlay that is not rendered"),
         pytest.param([QUOTA, api()], [workload("renamed", replicas=1)], id="a rename"),
+        pytest.param([QUOTA, api()], [api(kind="StatefulSet")], id="another kind"),
+        pytest.param([QUOTA, api()], [with_field(api(), (*APP, "name"), "server")], id="a renamed container"),
         pytest.param([quota(4, scopes=["Terminating"]), api()], [api(5)], id="another scope"),
     ],
 )
@@ -217,10 +224,54 @@ def test_a_merged_raise_of_a_quota_cannot_be_taken_back_once_git_uses_it(write, 
     assert [found.check for found in static_findings(before, after)] == ["admission"]
 
 
-@pytest.mark.parametrize(("merged", "cores", "code"), [(api(2, cpu="1050m"), 4, 3), (api(4), 6, 0)])
-def test_the_rollout_of_a_grown_neighbour_needs_room_unless_it_may_now_stop_a_pod(write, merged, cores, code):
+@pytest.mark.parametrize(
+    ("merged", "cores", "code"),
+    [
+        pytest.param(api(2, cpu="1400m"), "5500m", 3, id="larger pods"),
+        pytest.param(api(3, cpu="800m"), 4.5, 3, id="more and smaller pods"),
+        pytest.param(api(3, cpu="800m"), "4700m", 0, id="which just fit"),
+        pytest.param(api(2, cpu="250m"), 3, 0, id="freed room"),
+        pytest.param(api(4), 6, 0, id="enough pods to stop one"),
+    ],
+)
+def test_the_rollout_of_a_neighbour_is_rehearsed_with_the_pods_of_git(write, merged, cores, code):
     old, new = (workload(replicas=replicas, cpu="250m") for replicas in (2, 6))
     write([old, api(2), quota(cores)], [old, merged], [new, merged])
     options = "--snapshot=cluster.yaml", "--base=base.yaml", "-fnew.yaml", "--seeds=1", "-j1", "--no-report"
     text = invoke("plan", *options, "--fail-on=harm", code=code).stdout
     assert ("default/api could not finish a rollout" in text) == bool(code)
+
+
+@pytest.mark.parametrize(
+    ("cluster", "merged"),
+    [([api(3), scaler(3, name="api")], api(3, cpu="100m")), ([api(3)], workload("worker", replicas=1))],
+)
+def test_an_autoscaled_or_possibly_renamed_neighbour_frees_no_room(write, cluster, merged):
+    before, after = sides(write([WEB, quota(5), *cluster], [WEB, merged], [workload(replicas=4), merged]))
+    assert [found.check for found in static_findings(before, after)] == ["admission"]
+    assert "only once a new snapshot shows it" in base_notes(before)[0]
+
+
+@pytest.mark.parametrize(("name", "added"), [("api", "3"), ("new", "4500m")])
+def test_the_growth_of_a_neighbour_includes_its_injected_sidecars(write, name, added):
+    cluster = Cluster(1).deployment("api", 1, cpu="1")
+    cluster.of("Pod")[0]["spec"]["containers"].append({"name": "proxy", "resources": {"requests": {"cpu": "500m"}}})
+    merged = with_field(workload(name, replicas=3), ("metadata", "namespace"), "shop")
+    old, new = (quota(cores, namespace="shop") for cores in (8, 9))
+    before, _ = sides(write([*cluster.items, old], [merged, old], [merged, new]))
+    assert base_notes(before)[0].endswith(f"changes by requests.cpu={added}")
+
+
+@pytest.mark.parametrize(("old_most", "cpu"), [(5, "2"), (7, "1")])
+def test_an_autoscaler_that_git_has_renamed_takes_the_place_of_the_old_one(write, old_most, cpu):
+    cluster = [WEB, scaler() | {"metadata": {"name": "old"}}]
+    _, after = sides(write(cluster, [WEB, scaler(most=old_most)], [workload(replicas=2, cpu=cpu), scaler(most=5)]))
+    assert [found.value["spec"]["maxReplicas"] for found in after.written if found.kind == HPA["kind"]] == [5]
+
+
+@pytest.mark.parametrize(("cpu", "limits"), [("3", None), ("2", {"cpu": "2"})])
+def test_a_limit_that_git_lacks_stays_unless_the_request_of_git_is_above_it(write, cpu, limits):
+    live = sized(WEB, requests={"cpu": "1"}, limits={"cpu": "2"})
+    _, after = sides(write([live], [workload(replicas=2, cpu=cpu)], [workload(replicas=1, cpu=cpu)]))
+    (container,) = after.of("Deployment")[0].value["spec"]["template"]["spec"]["containers"]
+    assert container["resources"].get("limits") == limits

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from typing import Final
+from typing import Any, Final
 
 import msgspec
 from msgspec.structs import replace
@@ -58,12 +58,20 @@ class ResourceQuotaStatus(ApiStruct, frozen=True, kw_only=True):
     used: ResourceMap | None = None
 
 
+class UnsyncedWorkload(ApiStruct, frozen=True, kw_only=True):
+    """A workload as Git has it. `containers` has their names and sizes, by their list in the pod's spec."""
+
+    replicas: int
+    containers: dict[str, list[dict[str, Any]]]
+    added: ResourceMap
+    """What it uses of the quota beyond the snapshot. Room that it frees is negative."""
+
+
 class Unsynced(ApiStruct, frozen=True, kw_only=True):
     """What Git adds to the workloads of a quota beyond the snapshot. It counts as used, and has no pods."""
 
     used: ResourceMap = {}
-    easier_rollouts: tuple[str, ...] = ()
-    """The workloads whose rollouts will need less room than the snapshot suggests."""
+    workloads: dict[str, UnsyncedWorkload] = {}
 
 
 class ResourceQuota(ApiStruct, frozen=True, kw_only=True):

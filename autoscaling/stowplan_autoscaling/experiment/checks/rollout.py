@@ -20,7 +20,6 @@ from stowplan_autoscaling.loading.changed_fields import is_lower, rolls_out
 from stowplan_autoscaling.loading.dumps.rebuilding import replicas_of
 from stowplan_autoscaling.loading.owners import at, template_of
 from stowplan_autoscaling.loading.queries.placeholders import placeholders_of
-from stowplan_autoscaling.loading.typed import typed_object
 from stowplan_autoscaling.loading.workloads.pool_use import pod_of, problem_of
 from stowplan_autoscaling.results.findings.causes.constraint import Constraint, Surge
 from stowplan_autoscaling.results.review import (
@@ -40,6 +39,7 @@ from stowplan_scheduler.resources import pod_requests
 from .failures import failed_check
 from .references import replica_bounds
 from .static import unknown_node_sources
+from .unsynced import unsynced_workloads, with_synced
 
 if TYPE_CHECKING:
     from stowplan_autoscaling.experiment.measures.footprints import Footprint
@@ -83,6 +83,7 @@ class Releases:
             if rolls_out(workload)
         }
         self.bounds = replica_bounds(loaded)
+        self._unsynced = unsynced_workloads(loaded)
         self.peaks: dict[str, int] = {}
         self.usual: dict[str, int] = {}
         for workload in loaded.of("Deployment", "StatefulSet"):
@@ -91,6 +92,13 @@ class Releases:
             if bounds := self.bounds.get(name):
                 usual, peak = bounds.of(usual), bounds.of(peak)
             self.usual[name], self.peaks[name] = usual, peak
+
+    def rehearsed_replicas(self, name: str) -> int:
+        """Return the replicas at which a rollout is rehearsed: its peak, unless Git has another number."""
+        in_git = self._unsynced.get(name)
+        if in_git is None:
+            return self.peaks[name]
+        return max(self.peaks[name], in_git.replicas) if name in self.bounds else in_git.replicas
 
     def stops_all_pods(self, name: str) -> bool:
         """Return whether a rollout at the workload's usual size may leave it without a ready pod."""
@@ -131,11 +139,19 @@ class Releases:
             for workload in workloads:
                 rehearsal.settle(workload.ref)
             for workload in workloads:
-                holdup = rehearsal.restart(workload.ref, self.peaks.get(workload.described))
+                holdup = self._restart(workload, rehearsal)
                 sources = _sources_of_room(self.loaded, workload.described, holdup)
                 is_provided = any(source.code not in _DOUBTFUL_SOURCES for source in sources)
                 holdups[workload.described] = None if is_provided else holdup
         return holdups
+
+    def _restart(self, workload: Manifest, rehearsal: ReleaseRehearsal) -> Holdup | None:
+        """Rehearse one rollout. A workload that Git has resized since the snapshot gets a cluster of its own."""
+        name = workload.described
+        if in_git := self._unsynced.get(name):
+            replicas = self.usual | {name: in_git.replicas} if name in self.usual else self.usual
+            rehearsal = ReleaseRehearsal(with_synced(self.loaded, name, in_git), replicas)
+        return rehearsal.restart(workload.ref, self.rehearsed_replicas(name) if name in self.peaks else None)
 
     def hangs_today(self, name: str) -> bool:
         """Return whether a workload's rollout hangs on today's nodes, where no other rollout has made room for it."""
@@ -263,8 +279,6 @@ def _affected(after: Releases, changed: Sequence[str], scopes: Collection[str]) 
     with_quota = {quota.namespace for quota in after.loaded.of("ResourceQuota")}
     namespaces = {after.workloads[name].namespace for name in edited} & with_quota
     namespaces.update(scopes)
-    quotas = map(typed_object, after.loaded.of("ResourceQuota"))
-    unsynced = {name for quota in quotas for name in quota.unsynced.easier_rollouts}
 
     def risk(workload: Manifest) -> tuple[bool, bool, bool, int]:
         requests = pod_requests(pod_of({}, template_of(workload)["spec"]), use_status=False, pod_level=True)
@@ -275,7 +289,7 @@ def _affected(after: Releases, changed: Sequence[str], scopes: Collection[str]) 
         workload
         for name, workload in after.workloads.items()
         if name in edited or workload.namespace in namespaces or ("" in scopes and _surges(workload))
-        if after.peaks.get(name) != 0 and name not in unsynced
+        if after.peaks.get(name) != 0
         if workload.namespace in with_quota or not _gets_a_new_node(workload, after.loaded)
     ]
     return [workload.described for workload in sorted(affected, key=risk, reverse=True)]
@@ -347,7 +361,7 @@ def _caps(loaded: LoadedSimulation) -> dict[tuple[str, str], object]:
 
 
 def _finding(releases: Releases, name: str, holdup: Holdup) -> StaticFinding:
-    size = f" at {counted(releases.peaks[name], 'replica')}" if name in releases.peaks else ""
+    size = f" at {counted(releases.rehearsed_replicas(name), 'replica')}" if name in releases.peaks else ""
     fault = f"{name} cannot finish a rollout" if holdup.hangs else f"slows the rollouts of {name}"
     if not holdup.hangs and not holdup.is_refused:
         # The rollout ended without a new node, so its old pods made the room.
@@ -363,11 +377,11 @@ def _surge(releases: Releases, name: str, holdup: Holdup) -> Surge:
     """Return how many extra pods the strategy of a held-up rollout needs."""
     strategy = at(releases.workloads[name].value, "spec", "strategy")
     if weights := strategy.get("canaryWeights"):
-        rule, pods = "canary-step", canary_surge(weights, releases.peaks[name])
+        rule, pods = "canary-step", canary_surge(weights, releases.rehearsed_replicas(name))
     elif "canaryWeights" in strategy:
         rule, pods = "canary-step-unknown", 1
     elif strategy.get("keepsOldPods"):
-        rule, pods = "keeps-old-pods", releases.peaks[name]
+        rule, pods = "keeps-old-pods", releases.rehearsed_replicas(name)
     else:
         rule, pods = "surge-pod", 1
     return Surge(rule, said=holdup.message, pods=pods, within="the quota" if holdup.is_refused else "")

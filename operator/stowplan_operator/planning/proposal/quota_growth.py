@@ -1,10 +1,9 @@
-"""Count against a quota what a sync adds to the workloads that a change does not resize."""
+"""Count against a quota what a sync adds to, or takes from, the workloads that a change does not resize."""
 
 from __future__ import annotations
 
-import re
 from collections.abc import Iterator, Sequence
-from typing import TYPE_CHECKING, NamedTuple
+from typing import TYPE_CHECKING, Final, NamedTuple
 
 import msgspec
 
@@ -16,24 +15,32 @@ from stowplan_autoscaling.cluster.objects.quota import (
     LimitRange,
     ResourceQuota,
     Unsynced,
+    UnsyncedWorkload,
     default_limit_range,
 )
 from stowplan_autoscaling.cluster.pods import ClusterPod
 from stowplan_autoscaling.fitting.snapshot import Object, key_of
 from stowplan_autoscaling.inputs.decode import without_nulls
 from stowplan_autoscaling.inputs.keys import REPLICATED, Key
-from stowplan_autoscaling.loading.owners import at, image_names, put, template_in
+from stowplan_autoscaling.loading.admission.mutations import Mutation, mutations_of
+from stowplan_autoscaling.loading.admission.sidecars import new_sidecars
+from stowplan_autoscaling.loading.manifests import Manifest
+from stowplan_autoscaling.loading.owners import Owners, at, controller_in, entries, image_names, put, template_in
 from stowplan_autoscaling.spec.errors import some_of
+from stowplan_autoscaling.spec.gaps import Notices
 from stowplan_autoscaling.text.terms import Term
 from stowplan_scheduler.defaulting import default_pod
 from stowplan_scheduler.quantity import QuantityError
 
 from .base import three_way_merged
-from .base_index import BaseIndex, base_key, live_replicas
-from .sizes import REPLICAS, amounts_of, in_milli
+from .base_index import BaseIndex, live_replicas
+from .sizes import CONTAINER_LISTS, REPLICAS, amounts_of, containers_in, in_milli
 
 if TYPE_CHECKING:
     from stowplan_operator.planning.recorded_use import RecordedUse
+
+_KINDS: Final = frozenset({*REPLICATED, "DaemonSet"})
+_SIZE_FIELDS: Final = ("name", "resources", "restartPolicy")
 
 
 class Pods(NamedTuple):
@@ -49,50 +56,79 @@ class Growth(NamedTuple):
     workload: Key
     before: Pods
     after: Pods
-    needs_no_surge: bool
-    """Whether only its new replicas let a rollout finish without room for one more pod."""
+    may_free_room: bool
+    """False if an autoscaler may answer smaller pods with more of them, or if `before` is a guess."""
 
 
 def growth_of_others(base: BaseIndex, namespace: str, recorded: RecordedUse) -> Iterator[Growth]:
-    """Yield the other workloads of a namespace to which a sync gives more pods, or pods of another size."""
+    """Yield the other workloads of a namespace to which a sync gives another number or size of pods."""
+    running = {key: live for key, live in base.live.items() if _is_workload_in(namespace, key)}
+    unwritten = [live for key, live in running.items() if key not in base.versions and not controller_in(live)]
     for key, (written, *_) in base.versions.items():
-        is_neighbour = key.namespace == namespace and key.simulated.kind in {*REPLICATED, "DaemonSet"}
-        if not is_neighbour or key in base.resized or base.is_deleted(key) or not template_in(written):
+        is_edited = key in base.resized or base.is_deleted(key)
+        if not _is_workload_in(namespace, key) or is_edited or not template_in(written):
             continue
-        live = base.live.get(key) or _predecessor(base, written)
+        live = running.get(key) or _take_predecessor(written, unwritten)
         present, amounts = amounts_of(live or written), amounts_of(written)
         is_resized = any(in_milli(amounts[name]) != in_milli(present.get(name)) for name in amounts if name != REPLICAS)
         before, after = live_replicas(live), base.synced_replicas(key, recorded)
         if (is_resized or before != after) and base.is_deployed(key):
-            old, new = (at(template_in(version), "spec") for version in (live or written, written))
-            needs_no_surge = _may_stop_a_pod(written, after) and not _may_stop_a_pod(written, before)
-            yield Growth(key, Pods(old, before), Pods(three_way_merged(old, None, new), after), needs_no_surge)
+            old, new = _pod_specs(live or written, written, base.cluster)
+            yield Growth(key, Pods(old, before), Pods(new, after), key in running and key not in base.scalers)
 
 
-def _predecessor(base: BaseIndex, written: Object) -> Object | None:
-    """Return the cluster's workload that the base has renamed to this one, if there is one."""
-    for key, live in base.live.items():
-        is_gone = (key.kind, key.namespace) == base_key(written)[:2] and key not in base.versions
-        if is_gone and image_names(template_in(live)) == image_names(template_in(written)):
+def _is_workload_in(namespace: str, key: Key) -> bool:
+    return key.namespace == namespace and key.simulated.kind in _KINDS
+
+
+def _take_predecessor(written: Object, unwritten: list[Object]) -> Object | None:
+    """Remove and return the cluster's workload that the base has given this name or kind, if there is one."""
+    for live in unwritten:
+        if image_names(template_in(live)) == image_names(template_in(written)):
+            unwritten.remove(live)
             return live
     return None
 
 
-def _may_stop_a_pod(workload: Object, replicas: int) -> bool:
-    """Return whether a rollout may stop an old pod first. A percentage of maxUnavailable is rounded down."""
-    allowed = str(at(workload, "spec", "strategy", "rollingUpdate").get("maxUnavailable", "25%"))
-    percentage = re.fullmatch(r"(\d+)%", allowed)
-    return int(percentage[1]) * replicas >= 100 if percentage else allowed != "0"
+def _pod_specs(live: Object, written: Object, cluster: Sequence[Object]) -> tuple[Object, Object]:
+    """Return the spec of a workload's pods before and after a sync, with what webhooks do to them."""
+    old, new = (at(template_in(version), "spec") for version in (live, written))
+    old_names, new_names = containers_in(live).keys(), containers_in(written).keys()
+    has_renamed_container = bool(old_names - new_names and new_names - old_names)
+    if not has_renamed_container:
+        new = three_way_merged(old, None, new)
+    mutation = _mutation_of(_manifest(live), cluster)
+    if mutation is None:
+        return old, new
+    # What overwrites the requests today, as a VPA does, will overwrite those of Git too.
+    return mutation.of(old), mutation.of(old if mutation.resized else new)
+
+
+def _mutation_of(workload: Manifest, cluster: Sequence[Object]) -> Mutation | None:
+    """Return how a workload's pods differ from their template. A new one gets the sidecars of its neighbours."""
+    near = [_manifest(value) for value in cluster if key_of(value).namespace in {workload.namespace, ""}]
+    owners = Owners(near)
+    mutations = mutations_of(near, owners)
+    mutations |= new_sidecars([workload], near, owners, mutations, (), Notices([]))
+    return mutations.get(workload.described)
+
+
+def _manifest(value: Object) -> Manifest:
+    key = key_of(value)
+    return Manifest(
+        kind=value["kind"], api_version=str(value.get("apiVersion")), namespace=key.namespace, name=key.name,
+        value=value, place="", dumped=True,
+    )  # fmt: skip
 
 
 def with_growth(
     quota: Object, growth: Sequence[Growth], cluster: Sequence[Object], warnings: list[str]
 ) -> Object | None:
-    """Return a quota that notes how much more of it the workloads use, or None if they use no more."""
-    key, grown, shrunk, easier = key_of(quota), [], [], []
+    """Return a quota that notes how much more or less of it the workloads use, or None if their use stays."""
+    key, names, workloads = key_of(quota), [], {}
     ranges = [value for value in cluster if value["kind"] == "LimitRange" and key_of(value).namespace == key.namespace]
     total: Amounts = {}
-    for workload, before, after, needs_no_surge in growth:
+    for workload, before, after, may_free_room in growth:
         try:
             old, new = (_charge(pods.spec, quota, ranges) for pods in (before, after))
         except (msgspec.ValidationError, QuantityError):
@@ -101,26 +137,31 @@ def with_growth(
         added: Amounts = {}
         add(added, new, after.replicas)
         add(added, old, -before.replicas)
-        add(total, added)
-        if any(amount.nanos > 0 for amount in added.values()):
-            grown.append(str(workload))
-        elif any(amount.nanos < 0 for amount in added.values()):
-            shrunk.append(str(workload))
-        differences = [new[resource].nanos - old[resource].nanos for resource in old if resource in new]
-        has_smaller_pods = any(differences) and max(differences) <= 0
-        if needs_no_surge or has_smaller_pods:
-            easier.append(str(workload.simulated))
-    total = {resource: amount for resource, amount in total.items() if amount.nanos > 0}
-    if not total:
-        if shrunk:
-            freed = f"{Term.BASE} frees room of {key} by shrinking {some_of(shrunk)}"
+        if not may_free_room and any(amount.nanos < 0 for amount in added.values()):
+            freed = f"{Term.BASE} may free room of {key} by shrinking {workload}"
             warnings.append(f"{freed}. That counts only once a new snapshot shows it")
+            added = {resource: amount for resource, amount in added.items() if amount.nanos > 0}
+        if added := {resource: amount for resource, amount in added.items() if amount.nanos}:
+            add(total, added)
+            names.append(str(workload))
+            workloads[str(workload.simulated)] = UnsyncedWorkload(
+                replicas=after.replicas, containers=_sizes_in(after.spec), added=texts(added)
+            )
+    if not workloads:
         return None
-    lacking = f"the snapshot lacks what {Term.BASE} adds to {some_of(grown)} ({listed(total)})"
-    warnings.append(f"{lacking}, so that counts as used of {key}")
-    unsynced = Unsynced(used=texts(total), easier_rollouts=tuple(easier))
+    lacking = f"the snapshot lacks what {Term.BASE} has for {some_of(names)}"
+    warnings.append(f"{lacking}, so the use of {key} changes by {listed(total)}")
+    unsynced = Unsynced(used=texts(total), workloads=workloads)
     noted: Object = put(quota, ("metadata", "annotations", UNSYNCED), msgspec.json.encode(unsynced).decode())
     return noted
+
+
+def _sizes_in(pod_spec: Object) -> dict[str, list[Object]]:
+    """Return what a quota counts of a pod's containers. Their other fields may hold secrets."""
+    return {
+        part: [{field: container.get(field) for field in _SIZE_FIELDS} for container in entries(pod_spec, part)]
+        for part in CONTAINER_LISTS
+    }
 
 
 def _charge(pod_spec: Object, quota: Object, ranges: Sequence[Object]) -> Amounts:
