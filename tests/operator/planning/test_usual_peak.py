@@ -501,8 +501,11 @@ def test_a_cron_job_that_did_not_run_in_the_window_is_judged_by_its_earlier_runs
     assert said in " ".join(result.stdout.split())
 
 
-@pytest.mark.parametrize(("days", "mebibytes", "is_busier"), [(range(12), 1500, True), ([9], 300, False)])
-def test_the_lookback_of_tune_gets_the_usual_peaks_of_a_recording(tmp_path, days, mebibytes, is_busier):
+@pytest.mark.parametrize(
+    ("days", "mebibytes", "for_raise", "is_busier"),
+    [(range(12), 1500, 1500, True), (range(9), 1500, 300, True), ([9], 300, 300, False)],
+)
+def test_the_lookback_of_tune_gets_the_usual_peaks_of_a_recording(tmp_path, days, mebibytes, for_raise, is_busier):
     weeks = TwoWeeks().app("web", on_days(days, 2.0, 0.4), memory=on_days(days, 1500 * MIB, 300 * MIB))
     series = Recording(weeks.write(tmp_path / "a.stowplan")).levels(END)
     sunday = ContainerUse(memory=ResourceUse(level=300 * MIB, peak=300 * MIB))
@@ -510,7 +513,9 @@ def test_the_lookback_of_tune_gets_the_usual_peaks_of_a_recording(tmp_path, days
         seconds=DAY, workloads={WEB: WorkloadUse(seconds=DAY, peak_cores=0.4, containers={"app": sunday})}
     )
     use = with_earlier_peaks(lookback, weeks.cluster.objects, series, END - DAY).workloads[WEB]
-    assert (use.containers["app"].memory.level, use.busier_at is not None) == (mebibytes * MIB, is_busier)
+    memory = use.containers["app"].memory
+    assert (memory.current or memory).level == for_raise * MIB
+    assert (memory.level, use.busier_at is not None) == (mebibytes * MIB, is_busier)
 
 
 def test_growth_that_pauses_at_weekends_is_growth(at_peak):

@@ -4,13 +4,16 @@ from __future__ import annotations
 
 from collections.abc import Sequence
 
+import numpy as np
 from msgspec.structs import replace
 
 from stowplan_autoscaling.experiment.peak.levels import HOUR, STEP, Levels, unpacked
-from stowplan_autoscaling.fitting.history import History
+from stowplan_autoscaling.fitting.history import Floats, History
 from stowplan_autoscaling.fitting.levels import workload_levels
 from stowplan_autoscaling.fitting.snapshot import Object
 from stowplan_autoscaling.tuning.usage import ContainerUse, Lookback
+
+from .usual_level import level_for_a_raise
 
 
 def with_earlier_peaks(lookback: Lookback, objects: Sequence[Object], weeks: History, start: int) -> Lookback:
@@ -23,7 +26,9 @@ def with_earlier_peaks(lookback: Lookback, objects: Sequence[Object], weeks: His
     for name, use in lookback.workloads.items():
         own = levels.of(name)
         containers = {
-            container: _with_memory_peak(used, levels, own.memory.get(container, b""))
+            container: _with_memory_peak(
+                used, levels, unpacked(own.memory.get(container, b"")), max(own.releases, default=0)
+            )
             for container, used in use.containers.items()
         }
         cpu = levels.peaks(unpacked(own.cpu))
@@ -31,9 +36,15 @@ def with_earlier_peaks(lookback: Lookback, objects: Sequence[Object], weeks: His
     return replace(lookback, workloads=workloads)
 
 
-def _with_memory_peak(use: ContainerUse, levels: Levels, level: bytes) -> ContainerUse:
-    peaks, memory = levels.peaks(unpacked(level)), use.memory
+def _with_memory_peak(use: ContainerUse, levels: Levels, level: Floats, released_at: int) -> ContainerUse:
+    peaks, memory = levels.peaks(level), use.memory
     if not 0 < memory.level < peaks.usual:
         return use
+    has_sample = ~np.isnan(level)
+    proven = level_for_a_raise(levels.times[has_sample], level[has_sample], 1.0, released_at)
+    if memory.current is None and (proven is None or proven < peaks.usual):
+        # A peak that has ended, as with a release, holds back a cut but is no reason for a raise.
+        enough = max(memory.level, proven or 0.0)
+        memory = replace(memory, current=replace(memory, level=enough, peak=max(memory.peak, enough), curve=None))
     peak, ago = max(memory.peak, peaks.usual), float(levels.window_end - peaks.usual_at)
     return replace(use, memory=replace(memory, level=peaks.usual, peak=peak, reached_ago=ago))
