@@ -175,10 +175,11 @@ class TuningReport(ReportPart, frozen=True, kw_only=True):
     left_out: tuple[Note, ...] = ()
     """The advice of a quick search that only runs of the whole cluster can check."""
     headline: str = ""
-    """With `cost_basis` and `side_effects`, the parts of the `summary` of a search that has advice."""
+    """With `about_repairs`, `cost_basis` and `side_effects`, the parts of the `summary` of a search that has advice."""
     cost_basis: str = ""
     side_effects: tuple[str, ...] = ()
     about_restarts: str = ""
     """How the bill moves, if the rollouts of the advice move it by themselves. `saving` leaves that part out."""
     has_short_history: bool = False
     """Whether `history` is less than a week. The summary then ends with `notice`."""
+    about_repairs: str = ""

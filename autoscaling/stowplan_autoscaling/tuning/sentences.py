@@ -107,13 +107,11 @@ def with_advice(
     repaired = [subjects[change.subject] for change in report.changes if change.is_repair]
     report = replace(report, cost_basis=_cost_basis(cost) if cost else "", side_effects=tuple(side_effects))
     repairs = _repairs(repaired, report) if repaired else ""
-    return with_headline(
-        report, advice_headline(report, cost), repairs, totals(report), report.cost_basis, *side_effects
-    )
+    return with_summary(replace(report, about_repairs=repairs), cost)
 
 
-def advice_headline(report: TuningReport, cost: Cost | None) -> str:
-    """Return the sentence on what some advice saves and repairs."""
+def with_summary(report: TuningReport, cost: Cost | None) -> TuningReport:
+    """Return the report of some advice with a headline and a summary that state this cost."""
     repaired = [change for change in report.changes if change.is_repair]
     if cost and cost.saving:
         size = f"{money(abs(cost.saving), report.currency)} a month ({share_of(cost.share)})"
@@ -129,7 +127,9 @@ def advice_headline(report: TuningReport, cost: Cost | None) -> str:
         headline = f"Not fully checked: {' and '.join(report.unchecked)} did not finish. {headline}"
     elif report.trade_offs:
         headline = f"Caution: this advice makes {counted(len(report.trade_offs), 'drill')} worse. It {effect}."
-    return headline
+    return with_headline(
+        report, headline, report.about_repairs, totals(report), report.cost_basis, *report.side_effects
+    )
 
 
 def _changed_requests(report: TuningReport) -> Iterator[str]:

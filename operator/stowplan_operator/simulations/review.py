@@ -23,7 +23,7 @@ from stowplan_autoscaling.text.durations import seconds
 from stowplan_autoscaling.tuning import Budget, Rules, TuningReport
 from stowplan_autoscaling.tuning.equal_limits import held_cut_lines
 from stowplan_autoscaling.tuning.result import ChangeReport, Point
-from stowplan_autoscaling.tuning.sentences import Cost, advice_headline
+from stowplan_autoscaling.tuning.sentences import Cost, with_summary
 from stowplan_operator.planning.question import DEFAULT_LOOKBACK, Answer, TuningAnswer, TuningOptions
 from stowplan_operator.planning.simulation_sources import document_of
 from stowplan_operator.resources.run_status import LONGEST_TEXT, MAX_ITEMS
@@ -114,11 +114,10 @@ def _message(headline: str, cluster: ComparisonReport, tuning: TuningReport) -> 
     has_repairs = any(change.is_repair for change in tuning.changes)
     if has_repairs and not any(map(is_broken, cluster_findings(cluster))):
         headline = cost_sentence
-    advice = tuning.summary
     if tuning.saving and monthly:
         cost = Cost(tuning.saving, tuning.saving / monthly, is_estimate=tuning.is_quick or cluster.is_estimate)
-        advice = advice_headline(tuning, cost) + advice.removeprefix(tuning.headline)
-    return f"{headline} {advice}"
+        tuning = with_summary(tuning, cost)
+    return f"{headline} {tuning.summary}"
 
 
 def cost_split(bill: BillSplit) -> dict[str, str]:
