@@ -21,6 +21,8 @@ Check = Literal["fit", "admission", "eviction", "reference", "apply", "rollout",
 
 Stage = Literal["diff", "static", "runs"]
 
+REVERTED_LIMIT: Final = "reverted-limit"
+"""The cause of the side effect of a release whose manifest sets a memory limit back."""
 REBUILT: Final = "rebuilt"
 """The `check` of a finding or a ruling that the rebuilt cluster gave."""
 

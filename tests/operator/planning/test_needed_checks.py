@@ -5,15 +5,20 @@ from copy import deepcopy
 
 import numpy as np
 import pytest
+from msgspec.structs import replace
 
 from stowplan_autoscaling.experiment.aggregation import assembling
 from stowplan_autoscaling.experiment.checks import rollout
-from stowplan_autoscaling.experiment.comparison import read_comparison
+from stowplan_autoscaling.experiment.comparison import Ruling, read_comparison
+from stowplan_autoscaling.experiment.judging.no_effect import no_effect
+from stowplan_autoscaling.experiment.judging.subject import Subject
+from stowplan_autoscaling.experiment.wording.rests_on import rests_on
 from stowplan_autoscaling.fitting.history import History, Series, Signal
 from stowplan_autoscaling.fitting.output import Output
 from stowplan_autoscaling.fitting.quality.missing_usage import check_usage
 from stowplan_autoscaling.fitting.snapshot import Owners, key_of
 from stowplan_autoscaling.fitting.workloads import workloads_of
+from stowplan_autoscaling.results.notes import note
 from stowplan_operator.planning import Inputs, driver, stages
 from stowplan_operator.prometheus import PrometheusError
 from support.drill_clusters import Cluster
@@ -183,6 +188,17 @@ def test_a_short_history_is_not_recorded_as_a_check_of_the_peak(tmp_path, replic
     (peak,) = (check for check in answer["candidates"][1]["outcome"]["checks"] if check["name"] == "peak")
     assert (peak["result"], peak["isCaution"]) == ("not-run", is_cut)
     assert "only 3 days" in peak["reason"]
+    report = read_comparison((tmp_path / "out/comparison.json").read_bytes())
+    assert "there was no busier time" in rests_on(report)
+    for code, said in (("peak-not-lent", "could not be replayed"), ("single-peak", "it is not usual")):
+        assert said in rests_on(replace(report, notes=(note(code, "web was busier"),)))
+
+
+def test_the_short_history_of_a_stored_result_is_no_effect_of_its_change(tmp_path):
+    plan(tmp_path, Cluster(3).deployment("web", 3).hpa("web", 3, "330m", 20), "--set=hpa/web:max=19")
+    report = read_comparison((tmp_path / "out/comparison.json").read_bytes())
+    ruling = Ruling(candidate="proposed", kind="price", text="leaves less room for a peak", check="history")
+    assert no_effect(Subject(replace(report, rulings=(ruling,)), report.candidates[1])) is not None
 
 
 def test_each_group_without_a_known_maximum_has_its_record(tmp_path):

@@ -209,7 +209,9 @@ def test_a_release_is_a_caution_if_it_sets_a_limit_back_below_the_usage(tmp_path
     if not is_readable:
         (tmp_path / "day.stowplan").write_text("{")
     options = "--snapshot", recording, "--results", tmp_path / "out", "--no-report", "--fail-on=harm,not-evaluated"
-    assert " ".join(invoke("plan", "--base", old, "-f", new, *options).stdout.split()).startswith(said)
+    text = " ".join(invoke("plan", "--base", old, "-f", new, *options).stdout.split())
+    assert text.startswith(said)
+    assert ("Next: set the memory limit of app to 2Gi in the manifest" in text) == said.startswith("Caution")
 
 
 def test_a_hot_fix_that_is_written_into_git_passes_and_costs_nothing(write):

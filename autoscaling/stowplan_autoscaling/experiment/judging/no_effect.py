@@ -11,6 +11,8 @@ from .subject import Subject
 
 _OF_NEW_VOLUMES: Final = frozenset({"StorageClass", "CSIStorageCapacity"})
 """The rebuilt cluster keeps all volumes, so it may not exercise these kinds either."""
+_SHORT_HISTORY: Final = "history"
+"""Results of 0.13.0 have a ruling with this check, which is no effect of the change."""
 
 
 class NoEffect(NamedTuple):
@@ -43,7 +45,8 @@ def no_effect(subject: Subject) -> NoEffect | None:
     if not changes or any(map(_replaces_pods, changes)) or not _has_same_runs(subject):
         return None
     is_rehearsed = any(rollout.candidate == candidate.name for rollout in report.review.rehearsed)
-    if is_rehearsed or subject.fixed() or report.rulings_of(candidate.name, "price"):
+    has_side_effect = any(ruling.check != _SHORT_HISTORY for ruling in report.rulings_of(candidate.name, "price"))
+    if is_rehearsed or subject.fixed() or has_side_effect:
         return None
     return NoEffect()
 

@@ -79,7 +79,7 @@ def objections_to_change(changes: Changes) -> Iterator[str]:
         if record.use.is_simulated and (moves_pods or is_shared):
             yield f"the change of {record.name} can affect other pods, or depends on them"
     if not edited_workloads(changes):
-        yield "the change edits no workload"
+        yield "every workload would stay as the cluster has it"
 
 
 def objections_to_reach(reach: Collection[str], side: Placement) -> Iterator[str]:

@@ -16,7 +16,7 @@ from stowplan_autoscaling.inputs.replica_bounds import SCALER_GROUPS
 from stowplan_autoscaling.results.coverage import GapReport
 from stowplan_autoscaling.results.notes import Note
 from stowplan_autoscaling.results.report import FixEdit
-from stowplan_autoscaling.results.review import ObjectChange
+from stowplan_autoscaling.results.review import REVERTED_LIMIT, ObjectChange
 from stowplan_autoscaling.spec.errors import some_of
 from stowplan_autoscaling.text.blocks import Paragraph
 from stowplan_autoscaling.text.clauses import sentence
@@ -85,6 +85,9 @@ def _step(report: ComparisonReport, verdict: Verdict, asked: Asked, correction: 
         return "choose by where you want the pods to land, and plan that alternative alone", ""
     if not best:
         return "keep the cluster as it is, or plan other values", ""
+    side_effects = report.review.slowed if report.review else ()
+    if fixes := [effect.fix for effect in side_effects if effect.cause == REVERTED_LIMIT]:
+        return f"{', and '.join(fixes)}. Then plan again", ""
     step, command = _to_apply(best[0], asked, is_alone=len(subjects) == 1)
     return _with_surge_advice(step, best[0]), command
 

@@ -58,7 +58,12 @@ def _other_days(subjects: Sequence[Subject]) -> str:
     history = f"{history_length(min(peak.hours for peak in peaks))} of history" if peaks else "the history"
     replayed = [run for peak in peaks for run in peak.replayed] if peaks else summary.replayed
     if not replayed:
-        return f"From {history}, no busier time was replayed."
+        codes = {note.code for note in subjects[0].report.notes}
+        if "peak-not-lent" in codes:
+            return f"In {history}, a busier time could not be replayed."
+        if "single-peak" in codes:
+            return f"In {history}, a busier time was not replayed, because it is not usual."
+        return f"In {history}, there was no busier time to replay for this change."
     if usual := [peak for peak in replayed if peak.is_usual]:
         return f"From {history}, the usual peak of {_places(usual)} was checked too."
     return f"From {history}, an earlier peak of {_places(replayed)} was checked too."

@@ -11,7 +11,7 @@ from stowplan_autoscaling.fitting.directory import PROPOSED
 from stowplan_autoscaling.fitting.snapshot import Object, dig
 from stowplan_autoscaling.loading.changed_fields import is_lower
 from stowplan_autoscaling.loading.owners import template_in
-from stowplan_autoscaling.results.review import StaticFinding
+from stowplan_autoscaling.results.review import REVERTED_LIMIT, StaticFinding
 from stowplan_scheduler.quantity import NANOS, parse_quantity
 
 from .sizes import containers_in, in_milli
@@ -42,14 +42,17 @@ def reverted_limits(live: Object, manifest: Object, recorded: RecordedUse) -> It
         used = recorded.highest_memory(key, container)
         if used > parse_quantity(limit) / NANOS:
             cut = f"the memory limit of {key} from {present.get(container, 'none')} to {limit}"
-            fix = "give the manifest the limit that the cluster has"
+            fix = f"remove the memory limit of {container} from the manifest of {key}"
+            if container in present:
+                fix = f"set the memory limit of {container} to {present[container]} in the manifest of {key}"
             why = f"Container {container} of {key} used {ceil(used / 2**20)}Mi, so it may be OOM-killed."
             yield StaticFinding(
                 candidate=PROPOSED,
                 check="apply",
+                cause=REVERTED_LIMIT,
                 workload=str(key.simulated),
                 message=f"lowers {cut}, which is below its usage",
                 fix=fix,
                 title=f"the next sync would lower {cut}, which is below its usage",
-                why=(why, f"To prevent that, {fix}."),
+                why=(why,),
             )
