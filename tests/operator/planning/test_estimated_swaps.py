@@ -67,3 +67,14 @@ def test_a_pod_that_needs_what_the_table_lacks_is_not_evaluated(tmp_path, requir
     assert text.startswith("Not evaluated")
     assert words in text
     assert "name a catalog with --catalog" in text
+
+
+def test_pods_that_may_newly_use_arm64_are_not_said_to_cost_the_same(tmp_path):
+    web = dumped(deployment(replicas=1, resources={"requests": {"cpu": "1"}}))
+    web["spec"]["template"]["spec"]["nodeSelector"] = {"kubernetes.io/arch": "amd64"}
+    objects = [dumped(node_pool(ON_DEMAND)), dumped_node(), web]
+    (tmp_path / "cluster.json").write_text(json.dumps({"apiVersion": "v1", "kind": "List", "items": objects}))
+    inputs = "--snapshot", tmp_path / "cluster.json", "--no-prometheus", "--results", tmp_path / "out"
+    change = "--set=deploy/web:spec.template.spec.nodeSelector=null"
+    text = " ".join(invoke("plan", *inputs, change, "--seeds=1", "-j1", "--no-report").stdout.split())
+    assert "may now use arm64" in text

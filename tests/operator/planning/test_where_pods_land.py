@@ -132,3 +132,12 @@ def test_the_saving_of_another_edit_does_not_show_that_a_profile_packs(tmp_path)
     text = ask(tmp_path, cluster, MOST_ALLOCATED, "--set=nodegroup/main:size=2", "--details")
     assert "Saves" in text
     assert "is outweighed by" in text
+
+
+def test_a_saving_keeps_the_headline_above_the_table(tmp_path):
+    cluster, change = packed_gpus()
+    for node in cluster.of("Node"):
+        node["metadata"]["labels"][EKS] = "main"
+    text = ask(tmp_path, cluster, change, "--set=nodegroup/main:size=3")
+    assert text.startswith("No harm found. Saves")
+    assert "Nodes with all GPUs free" in text
