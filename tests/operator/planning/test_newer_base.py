@@ -9,6 +9,7 @@ from stowplan_autoscaling.experiment import plan_of
 from stowplan_autoscaling.experiment.checks.static import static_findings
 from stowplan_autoscaling.loading.demand.timeline import as_recorded
 from stowplan_operator.planning import Inputs, Proposal, prepared
+from stowplan_operator.planning.proposal.reverted_limits import reverted_limits
 from support.commands import invoke
 from support.drill_clusters import Cluster
 from support.pull_requests import CLASS, HPA, workload
@@ -212,6 +213,11 @@ def test_a_release_is_a_caution_if_it_sets_a_limit_back_below_the_usage(tmp_path
     text = " ".join(invoke("plan", "--base", old, "-f", new, *options).stdout.split())
     assert text.startswith(said)
     assert ("Next: set the memory limit of app to 2Gi in the manifest" in text) == said.startswith("Caution")
+
+
+def test_a_release_reads_no_usage_if_git_has_the_limit_of_the_cluster():
+    live, manifest = (sized(WEB, limits={"memory": limit}) for limit in ("1Gi", "1024Mi"))
+    assert list(reverted_limits(live, manifest, recorded=None)) == []
 
 
 def test_a_hot_fix_that_is_written_into_git_passes_and_costs_nothing(write):

@@ -2,6 +2,7 @@
 
 import json
 from dataclasses import replace
+from types import SimpleNamespace
 from unittest.mock import create_autospec
 
 import numpy as np
@@ -10,8 +11,9 @@ import pytest
 from stowplan_autoscaling.experiment.peak.running import PeakRun, PeakRunner
 from stowplan_autoscaling.fitting import Signal
 from stowplan_autoscaling.fitting.lookback.earlier_peaks import with_earlier_peaks
+from stowplan_autoscaling.fitting.lookback.reducing import LongHistory
 from stowplan_autoscaling.tuning.usage import ContainerUse, Lookback, ResourceUse, WorkloadUse
-from stowplan_operator.planning import Inputs, Proposal, driver, plan, prepared, stages
+from stowplan_operator.planning import Inputs, Proposal, driver, plan, prepared, stages, tuning_input
 from stowplan_operator.recording import Recording
 from support.commands import invoke
 from support.prometheus import serving
@@ -516,6 +518,22 @@ def test_the_lookback_of_tune_gets_the_usual_peaks_of_a_recording(tmp_path, days
     memory = use.containers["app"].memory
     assert (memory.current or memory).level == for_raise * MIB
     assert (memory.level, use.busier_at is not None) == (mebibytes * MIB, is_busier)
+
+
+def test_tune_reads_the_two_weeks_of_a_recording(tmp_path, monkeypatch):
+    recording = limited(memory=on_weekdays(1500 * MIB, 300 * MIB)).write(tmp_path / "a.stowplan")
+    with prepared(Inputs(snapshot=recording), str(tmp_path / "out")) as day:
+        cpu, memory = day.history.of(Signal.CPU), day.history.of(Signal.LARGEST_MEMORY)
+        usage = LongHistory(cpu, cpu, memory, throttled=[], oom_kills=[], limits=[], owners=day.history)
+        monkeypatch.setattr(type(day.sources), "read_long_history", lambda *_: usage)
+        options = SimpleNamespace(picks_days=False)
+        lookback = tuning_input._read_lookback(day, day.sources, options, END - DAY, print)
+    assert lookback.workloads[WEB].containers["app"].memory.level == 1500 * MIB
+
+
+def test_daily_peaks_that_rise_and_fall_are_no_growth(at_peak):
+    weeks = limited(memory=on_days(range(1, 14, 2), 1500 * MIB, 1400 * MIB))
+    assert is_clean(at_peak(weeks, "deploy/web:memoryLimit=1700Mi"))
 
 
 def test_growth_that_pauses_at_weekends_is_growth(at_peak):
