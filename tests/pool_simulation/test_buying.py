@@ -299,12 +299,14 @@ def test_a_stopped_pool_tries_one_node_for_all_of_its_pods():
     ("written", "launched", "pending", "scale_ups"),
     [(SSD, SSD, 0, [2]), (SSD, {}, 2, [2]), ({}, {}, 2, [])],
 )
-def test_the_newest_node_shows_that_a_target_now_has_a_label_of_the_spec(written, launched, pending, scale_ups):
+def test_the_newest_nodes_show_that_a_target_now_has_a_label_of_the_spec(written, launched, pending, scale_ups):
     world = scaled(4)
     world.pool(labels=written)
     world.workload("db", 2, nodeSelector=SSD)
     assert not world.run(MINUTE, world.scale_ups)
     world.template = {"labels": launched}
+    world.machine(labels=SSD)
+    world.run(MINUTE)
     world.machine(labels=SSD)
     world.run(15 * MINUTE)
     assert (world.pending()["db"], world.scale_ups()) == (pending, scale_ups)
@@ -375,3 +377,37 @@ def test_a_pod_that_found_room_elsewhere_does_not_count_against_its_own_anti_aff
     world.replicas["web"] = 2
     world.run(MINUTE)
     assert "would not take" not in world.report().note
+
+
+@pytest.mark.parametrize(
+    ("usual", "odd_nodes", "disk", "scale_ups"),
+    [({}, 1, "ssd", []), ({"disk": "hdd"}, 1, "hdd", [2]), ({"disk": "hdd"}, 2, "hdd", [2])],
+)
+def test_an_odd_newest_node_with_a_label_of_the_spec_is_not_the_model(usual, odd_nodes, disk, scale_ups):
+    world = scaled(4, labels=usual)
+    world.pool(labels=SSD)
+    world.template = {"labels": usual}
+    world.run(MINUTE)
+    for _ in range(odd_nodes):
+        world.machine(labels=SSD)
+    world.workload("db", 2, nodeSelector={"disk": disk})
+    world.run(2 * MINUTE)
+    assert world.scale_ups() == scale_ups
+
+
+@pytest.mark.parametrize(("next_zone", "scale_ups"), [("a", 4), ("b", 3)])
+def test_a_volume_that_outlives_its_pods_still_makes_a_scale_up_useless(next_zone, scale_ups):
+    world = scaled(5)
+    world.zones, world.boot = cycle(next_zone), 2 * MINUTE
+    terms = [{"matchExpressions": [{"key": ZONE, "operator": "In", "values": ["a"]}]}]
+    disk = world.put("PersistentVolume", "disk", spec={"nodeAffinity": {"required": {"nodeSelectorTerms": terms}}})
+    disk["metadata"]["namespace"] = ""
+    claim = world.put("PersistentVolumeClaim", "data", spec={"volumeName": "disk"})
+    claim["metadata"]["annotations"] = {"pv.kubernetes.io/bind-completed": "yes"}
+    world.workload("backup", 0, volumes=[{"name": "data", "persistentVolumeClaim": {"claimName": "data"}}])
+    for _ in range(4):
+        name = world._new_pod("backup")["metadata"]["name"]
+        world.run(MINUTE)
+        del world.pods[name]
+        world.run(9 * MINUTE)
+    assert len(world.scale_ups()) == scale_ups

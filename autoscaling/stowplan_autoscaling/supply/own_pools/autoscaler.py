@@ -22,7 +22,7 @@ from stowplan_autoscaling.supply.cluster_autoscaler.templates import TemplateNod
 from stowplan_scheduler.framework.pod_info import PodInfo, PodShape
 from stowplan_scheduler.framework.runtime import Profile
 from stowplan_scheduler.framework.status import Status
-from stowplan_scheduler.objects import Pod
+from stowplan_scheduler.objects import PersistentVolumeClaim, Pod
 
 from .drains import PoolDrains
 from .groups import kind_of
@@ -263,9 +263,18 @@ class PoolAutoscaler(StaticAutoscaler):
         if pod.metadata.uid in self.observation.waiting:
             return _rule_of(self.snapshot.check_emptied(interner.info(pod), node))
         # The claims of a pod that has ended may be gone, and one that runs elsewhere would repel itself.
-        without_volumes = replace(pod, spec=replace(pod.spec, volumes=()))
-        status = self.snapshot.check_emptied(interner.info(without_volumes), node)
+        status = self.snapshot.check_emptied(interner.info(self._with_remaining_claims(pod)), node)
         return "" if status.plugin in _SPREADING_PLUGINS else _rule_of(status)
+
+    def _with_remaining_claims(self, pod: Pod) -> Pod:
+        """Return the pod with only those volumes that name a claim that still exists."""
+        claims = self.observation.stores.of(PersistentVolumeClaim)
+        volumes = []
+        for volume in pod.spec.volumes:
+            source = volume.persistent_volume_claim
+            if source is not None and f"{pod.metadata.namespace}/{source.claim_name}" in claims:
+                volumes.append(volume)
+        return replace(pod, spec=replace(pod.spec, volumes=tuple(volumes)))
 
     def _scale_up(
         self, pods: Sequence[PodInfo], templates: Mapping[str, TemplateNode], now: int, result: LoopResult

@@ -109,9 +109,10 @@ class NodeModels:
         return with_labels(node, {**node.metadata.labels, **self._groups.operation.labels})
 
     def _proven_labels(self, peers: Sequence[ObservedNode]) -> dict[str, str]:
-        """Return the labels of the spec that the newest peers have. Older ones may be from before a repair."""
-        last = max(seen.created for seen in peers)
-        newest = [seen.node.metadata.labels for seen in peers if seen.created == last]
+        """Return the labels of the spec that the two newest peers have. Older ones may be from before a repair."""
+        times = sorted(seen.created for seen in peers)
+        since = min(times[-2:])
+        newest = [seen.node.metadata.labels for seen in peers if seen.created >= since]
         written = self._groups.operation.labels
         return {key: value for key, value in written.items() if all(labels.get(key) == value for labels in newest)}
 
@@ -126,7 +127,7 @@ class NodeModels:
         # Among equal zones it is the first by name, so that the model does not follow each new node.
         zone = max(sorted(self._by_zone), key=lambda zone: len(self._by_zone[zone]))
         node, examples = self.in_zone(self._model_of(alike, capacity_type), zone)
-        return {self._groups.pool.name: Model(with_labels(node, {**node.metadata.labels, **proven_labels}), examples)}
+        return {self._groups.pool.name: Model(with_labels(node, {**proven_labels, **node.metadata.labels}), examples)}
 
     def _of_offers(self, peers: Sequence[Node]) -> dict[str, Model]:
         """Return the models of mode Recommend."""
