@@ -240,6 +240,8 @@ def test_a_merged_raise_of_a_quota_cannot_be_taken_back_once_git_uses_it(write, 
         pytest.param(api(3, cpu="800m"), "4700m", 0, id="which just fit"),
         pytest.param(api(2, cpu="250m"), 3, 0, id="freed room"),
         pytest.param(api(4), 6, 0, id="enough pods to stop one"),
+        pytest.param(api(1, cpu="2"), 5, 3, id="fewer and larger pods with the same sum"),
+        pytest.param(api(2, cpu="1400m", strategy={"type": "Recreate"}), "5500m", 0, id="the strategy of Git"),
     ],
 )
 def test_the_rollout_of_a_neighbour_is_rehearsed_with_the_pods_of_git(write, merged, cores, code):
@@ -283,3 +285,36 @@ def test_a_limit_that_git_lacks_stays_unless_the_request_of_git_is_above_it(writ
     _, after = sides(write([live], [workload(replicas=2, cpu=cpu)], [workload(replicas=1, cpu=cpu)]))
     (container,) = after.of("Deployment")[0].value["spec"]["template"]["spec"]["containers"]
     assert container["resources"].get("limits") == limits
+
+
+@pytest.mark.parametrize(
+    ("cores", "replicas", "spec", "is_refused"),
+    [
+        pytest.param("4500m", 2, {"paused": True}, True, id="paused"),
+        pytest.param("4500m", 2, {"kind": "StatefulSet", "updateStrategy": {"type": "OnDelete"}}, True, id="OnDelete"),
+        pytest.param(4, 2, {}, True, id="no room for the first new pod"),
+        pytest.param("4250m", 2, {}, False, id="just enough room"),
+        pytest.param(4, 1, {}, False, id="fewer replicas make room"),
+        pytest.param(4, 1, {"paused": True}, False, id="also while paused"),
+        pytest.param(4, 2, {"kind": "StatefulSet"}, False, id="no surge"),
+        pytest.param(4, 2, {"strategy": {"type": "Recreate"}}, False, id="Recreate"),
+        pytest.param(4, 2, {"strategy": {"rollingUpdate": {"maxUnavailable": "50%"}}}, False, id="a pod may stop"),
+    ],
+)
+def test_smaller_pods_free_room_only_if_they_roll_out(write, cores, replicas, spec, is_refused):
+    cluster = [WEB, api(2, **spec), quota(cores) | {"status": {"used": {"requests.cpu": "4"}}}]
+    merged = api(replicas, cpu="250m", **spec)
+    before, after = sides(write(cluster, [WEB, merged], [workload(replicas=3), merged]))
+    assert bool(list(static_findings(before, after))) == is_refused
+
+
+@pytest.mark.parametrize(
+    ("application", "replicas", "is_refused"), [("shop", 2, False), ("shop", 3, True), ("db", 2, True), ("", 2, True)]
+)
+def test_a_new_workload_gets_the_room_of_one_that_its_application_has_dropped(write, application, replicas, is_refused):
+    web = workload(replicas=2, labels={"argocd.argoproj.io/instance": "shop"})
+    cluster = [web, api(2, labels={"argocd.argoproj.io/instance": application}), quota(6)]
+    merged = workload("search", image="search:1", replicas=replicas)
+    before, after = sides(write(cluster, [WEB, merged], [workload(replicas=4), merged]))
+    assert bool(list(static_findings(before, after))) == is_refused
+    assert ("replace Deployment default/api" in base_notes(before)[0]) == (application == "shop")

@@ -65,6 +65,7 @@ class UnsyncedWorkload(ApiStruct, frozen=True, kw_only=True):
     containers: dict[str, list[dict[str, Any]]]
     added: ResourceMap
     """What it uses of the quota beyond the snapshot. Room that it frees is negative."""
+    strategy: dict[str, Any] | None = None
 
 
 class Unsynced(ApiStruct, frozen=True, kw_only=True):

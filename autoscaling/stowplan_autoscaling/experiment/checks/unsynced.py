@@ -24,7 +24,7 @@ def unsynced_workloads(loaded: LoadedSimulation) -> dict[str, UnsyncedWorkload]:
 
 
 def with_synced(loaded: LoadedSimulation, name: str, in_git: UnsyncedWorkload) -> LoadedSimulation:
-    """Return a simulation in which a workload starts anew with Git's containers."""
+    """Return a simulation in which a workload starts anew with Git's containers and strategy."""
     owners, objects = Owners(loaded.objects), []
     for manifest in loaded.objects:
         if manifest.described == name:
@@ -41,6 +41,8 @@ def _resized(workload: Manifest, in_git: UnsyncedWorkload) -> Manifest:
         present = {container.get("name"): container for container in entries(at(template_of(workload), "spec"), part)}
         containers = [present.get(size.get("name"), {}) | size for size in sizes]
         workload = changed(workload, ("spec", "template", "spec", part), containers)
+    if in_git.strategy:
+        workload = changed(workload, ("spec", "strategy"), in_git.strategy)
     return workload
 
 

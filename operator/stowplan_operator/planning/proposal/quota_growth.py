@@ -7,9 +7,10 @@ from typing import TYPE_CHECKING, Final, NamedTuple
 
 import msgspec
 
-from stowplan_autoscaling.cluster.admission.amounts import Amounts, add, listed, masked, texts
+from stowplan_autoscaling.cluster.admission.amounts import Amounts, add, listed, masked, parse_amounts, raise_to, texts
 from stowplan_autoscaling.cluster.admission.limit_range import apply_defaults
 from stowplan_autoscaling.cluster.admission.pod_usage import PodUsages
+from stowplan_autoscaling.cluster.int_or_percent import scaled_value
 from stowplan_autoscaling.cluster.objects.quota import (
     UNSYNCED,
     LimitRange,
@@ -24,8 +25,10 @@ from stowplan_autoscaling.inputs.decode import without_nulls
 from stowplan_autoscaling.inputs.keys import REPLICATED, Key
 from stowplan_autoscaling.loading.admission.mutations import Mutation, mutations_of
 from stowplan_autoscaling.loading.admission.sidecars import new_sidecars
+from stowplan_autoscaling.loading.changed_fields import rolls_out
 from stowplan_autoscaling.loading.manifests import Manifest
 from stowplan_autoscaling.loading.owners import Owners, at, controller_in, entries, image_names, put, template_in
+from stowplan_autoscaling.loading.workloads.managers import managers_of
 from stowplan_autoscaling.spec.errors import some_of
 from stowplan_autoscaling.spec.gaps import Notices
 from stowplan_autoscaling.text.terms import Term
@@ -58,6 +61,11 @@ class Growth(NamedTuple):
     after: Pods
     may_free_room: bool
     """False if an autoscaler may answer smaller pods with more of them, or if `before` is a guess."""
+    keeps_pods: bool = False
+    """Whether the old pods stay, as in a paused Deployment."""
+    strategy: Object | None = None
+    """The strategy of a Deployment after the sync."""
+    replaces: Key | None = None
 
 
 def growth_of_others(base: BaseIndex, namespace: str, recorded: RecordedUse) -> Iterator[Growth]:
@@ -69,12 +77,21 @@ def growth_of_others(base: BaseIndex, namespace: str, recorded: RecordedUse) -> 
         if not _is_workload_in(namespace, key) or is_edited or not template_in(written):
             continue
         live = running.get(key) or _take_predecessor(written, unwritten)
+        if live is None and base.is_deployed(key) and (dropped := _take_dropped(base, unwritten)):
+            old, new = (_pod_specs(version, version, base.cluster)[0] for version in (dropped, written))
+            before, after = live_replicas(dropped), base.synced_replicas(key, recorded)
+            yield Growth(key, Pods(old, before), Pods(new, after), may_free_room=False, replaces=key_of(dropped))
+            continue
         present, amounts = amounts_of(live or written), amounts_of(written)
         is_resized = any(in_milli(amounts[name]) != in_milli(present.get(name)) for name in amounts if name != REPLICAS)
         before, after = live_replicas(live), base.synced_replicas(key, recorded)
         if (is_resized or before != after) and base.is_deployed(key):
             old, new = _pod_specs(live or written, written, base.cluster)
-            yield Growth(key, Pods(old, before), Pods(new, after), key in running and key not in base.scalers)
+            synced = three_way_merged(running.get(key), None, without_nulls(written))
+            strategy = at(synced, "spec", "strategy") if key.kind == "Deployment" else None
+            may_free_room = key in running and key not in base.scalers
+            keeps_pods = not rolls_out(_manifest(synced))
+            yield Growth(key, Pods(old, before), Pods(new, after), may_free_room, keeps_pods, strategy)
 
 
 def _is_workload_in(namespace: str, key: Key) -> bool:
@@ -85,6 +102,17 @@ def _take_predecessor(written: Object, unwritten: list[Object]) -> Object | None
     """Remove and return the cluster's workload that the base has given this name or kind, if there is one."""
     for live in unwritten:
         if image_names(template_in(live)) == image_names(template_in(written)):
+            unwritten.remove(live)
+            return live
+    return None
+
+
+def _take_dropped(base: BaseIndex, unwritten: list[Object]) -> Object | None:
+    """Remove and return a workload that the base lacks, although it has others of the same application or release."""
+    in_base = {tuple(managers_of(live)) for key, live in base.live.items() if key in base.versions}
+    for live in unwritten:
+        managers = tuple(managers_of(live))
+        if managers and managers in in_base:
             unwritten.remove(live)
             return live
     return None
@@ -128,32 +156,59 @@ def with_growth(
     key, names, workloads = key_of(quota), [], {}
     ranges = [value for value in cluster if value["kind"] == "LimitRange" and key_of(value).namespace == key.namespace]
     total: Amounts = {}
-    for workload, before, after, may_free_room in growth:
+    for grown in growth:
+        workload, before, after = grown.workload, grown.before, grown.after
         try:
             old, new = (_charge(pods.spec, quota, ranges) for pods in (before, after))
-        except (msgspec.ValidationError, QuantityError):
+            is_stuck = grown.keeps_pods or (_must_surge(grown) and not _has_room(quota, new))
+        except (msgspec.ValidationError, QuantityError, ValueError):
             # The loader reports a malformed object of the snapshot, with its file and field.
             return None
+        if grown.replaces:
+            warnings.append(f"{workload} of {Term.BASE} is assumed to replace {grown.replaces} under {key}")
+        if is_stuck and any(amount.nanos < old.get(resource, amount).nanos for resource, amount in new.items()):
+            warnings.append(f"the smaller pods that {Term.BASE} has for {workload} cannot roll out, and free no room")
+            raise_to(new, old)
         added: Amounts = {}
         add(added, new, after.replicas)
         add(added, old, -before.replicas)
-        if not may_free_room and any(amount.nanos < 0 for amount in added.values()):
+        if not grown.may_free_room and any(amount.nanos < 0 for amount in added.values()):
             freed = f"{Term.BASE} may free room of {key} by shrinking {workload}"
             warnings.append(f"{freed}. That counts only once a new snapshot shows it")
             added = {resource: amount for resource, amount in added.items() if amount.nanos > 0}
-        if added := {resource: amount for resource, amount in added.items() if amount.nanos}:
+        added = {resource: amount for resource, amount in added.items() if amount.nanos}
+        has_larger_pods = any(amount.nanos > old.get(resource, amount).nanos for resource, amount in new.items())
+        if added or has_larger_pods:
             add(total, added)
             names.append(str(workload))
             workloads[str(workload.simulated)] = UnsyncedWorkload(
-                replicas=after.replicas, containers=_sizes_in(after.spec), added=texts(added)
+                replicas=after.replicas, containers=_sizes_in(after.spec), added=texts(added), strategy=grown.strategy
             )
     if not workloads:
         return None
     lacking = f"the snapshot lacks what {Term.BASE} has for {some_of(names)}"
-    warnings.append(f"{lacking}, so the use of {key} changes by {listed(total)}")
+    effect = f"the use of {key} changes by {listed(total)}" if total else f"rollouts need more room of {key}"
+    warnings.append(f"{lacking}, so {effect}")
     unsynced = Unsynced(used=texts(total), workloads=workloads)
     noted: Object = put(quota, ("metadata", "annotations", UNSYNCED), msgspec.json.encode(unsynced).decode())
     return noted
+
+
+def _must_surge(grown: Growth) -> bool:
+    """Return whether a Deployment must start a new pod before any old one stops."""
+    strategy, replicas = grown.strategy, grown.after.replicas
+    if strategy is None or strategy.get("type") == "Recreate" or replicas < grown.before.replicas:
+        return False
+    limits = {"maxSurge": "25%", "maxUnavailable": "25%"} | without_nulls(at(strategy, "rollingUpdate"))
+    surge = scaled_value(limits["maxSurge"], replicas, round_up=True)
+    return surge > 0 and scaled_value(limits["maxUnavailable"], replicas, round_up=False) == 0
+
+
+def _has_room(quota: Object, pod: Amounts) -> bool:
+    """Return whether a quota admits one more pod beside what its status counts."""
+    hard, used = parse_amounts(at(quota, "spec", "hard")), parse_amounts(at(quota, "status", "used"))
+    add(used, pod)
+    return all(used[resource].nanos <= hard[resource].nanos for resource in pod)
 
 
 def _sizes_in(pod_spec: Object) -> dict[str, list[Object]]:
