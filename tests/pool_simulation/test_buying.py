@@ -411,3 +411,17 @@ def test_a_volume_that_outlives_its_pods_still_makes_a_scale_up_useless(next_zon
         del world.pods[name]
         world.run(9 * MINUTE)
     assert len(world.scale_ups()) == scale_ups
+
+
+@pytest.mark.parametrize(("launched", "scale_ups"), [({"rack": "1"}, 4), ({}, 3)])
+def test_a_missing_topology_label_makes_a_scale_up_useless_for_a_pod_that_has_ended(launched, scale_ups):
+    world = scaled(5, labels={"rack": "1"})
+    world.template, world.boot = {"labels": launched}, 2 * MINUTE
+    spread = {"maxSkew": 1, "topologyKey": "rack", "whenUnsatisfiable": "DoNotSchedule"}
+    world.workload("build", 0, topologySpreadConstraints=[spread])
+    for _ in range(4):
+        name = world._new_pod("build")["metadata"]["name"]
+        world.run(MINUTE)
+        del world.pods[name]
+        world.run(9 * MINUTE)
+    assert len(world.scale_ups()) == scale_ups

@@ -21,7 +21,7 @@ from stowplan_autoscaling.supply.cluster_autoscaler.static_autoscaler import UPC
 from stowplan_autoscaling.supply.cluster_autoscaler.templates import TemplateNode
 from stowplan_scheduler.framework.pod_info import PodInfo, PodShape
 from stowplan_scheduler.framework.runtime import Profile
-from stowplan_scheduler.framework.status import Status
+from stowplan_scheduler.framework.status import Code, Status
 from stowplan_scheduler.objects import PersistentVolumeClaim, Pod
 
 from .drains import PoolDrains
@@ -264,7 +264,8 @@ class PoolAutoscaler(StaticAutoscaler):
             return _rule_of(self.snapshot.check_emptied(interner.info(pod), node))
         # The claims of a pod that has ended may be gone, and one that runs elsewhere would repel itself.
         status = self.snapshot.check_emptied(interner.info(self._with_remaining_claims(pod)), node)
-        return "" if status.plugin in _SPREADING_PLUGINS else _rule_of(status)
+        is_repelled = status.plugin in _SPREADING_PLUGINS and status.code is Code.UNSCHEDULABLE
+        return "" if is_repelled else _rule_of(status)
 
     def _with_remaining_claims(self, pod: Pod) -> Pod:
         """Return the pod with only those volumes that name a claim that still exists."""
