@@ -257,7 +257,7 @@ def test_the_rollout_of_a_neighbour_is_rehearsed_with_the_pods_of_git(write, mer
     [([api(3), scaler(3, name="api")], api(3, cpu="100m")), ([api(3)], workload("worker", replicas=1))],
 )
 def test_an_autoscaled_or_possibly_renamed_neighbour_frees_no_room(write, cluster, merged):
-    before, after = sides(write([WEB, quota(5), *cluster], [WEB, merged], [workload(replicas=4), merged]))
+    before, after = sides(write([WEB, quota(5.5), *cluster], [WEB, merged], [workload(replicas=4), merged]))
     assert [found.check for found in static_findings(before, after)] == ["admission"]
     assert "only once a new snapshot shows it" in base_notes(before)[0]
 
@@ -308,13 +308,15 @@ def test_smaller_pods_free_room_only_if_they_roll_out(write, cores, replicas, sp
     assert bool(list(static_findings(before, after))) == is_refused
 
 
-@pytest.mark.parametrize(
-    ("application", "replicas", "is_refused"), [("shop", 2, False), ("shop", 3, True), ("db", 2, True), ("", 2, True)]
-)
-def test_a_new_workload_gets_the_room_of_one_that_its_application_has_dropped(write, application, replicas, is_refused):
-    web = workload(replicas=2, labels={"argocd.argoproj.io/instance": "shop"})
-    cluster = [web, api(2, labels={"argocd.argoproj.io/instance": application}), quota(6)]
-    merged = workload("search", image="search:1", replicas=replicas)
+def test_a_full_quota_without_a_status_has_no_room_for_the_first_smaller_pod(write):
+    merged = api(2, cpu="250m")
+    before, after = sides(write([WEB, api(2), quota(4)], [WEB, merged], [workload(replicas=3), merged]))
+    assert list(static_findings(before, after))
+
+
+def test_a_workload_that_the_base_lacks_keeps_its_room_since_a_sync_may_not_prune_it(write):
+    labels = {"argocd.argoproj.io/instance": "shop"}
+    cluster = [workload(replicas=2, labels=labels), api(2, labels=labels), quota(6)]
+    merged = workload("search", image="search:1", replicas=2)
     before, after = sides(write(cluster, [WEB, merged], [workload(replicas=4), merged]))
-    assert bool(list(static_findings(before, after))) == is_refused
-    assert ("replace Deployment default/api" in base_notes(before)[0]) == (application == "shop")
+    assert list(static_findings(before, after))

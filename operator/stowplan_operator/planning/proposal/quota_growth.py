@@ -28,7 +28,6 @@ from stowplan_autoscaling.loading.admission.sidecars import new_sidecars
 from stowplan_autoscaling.loading.changed_fields import rolls_out
 from stowplan_autoscaling.loading.manifests import Manifest
 from stowplan_autoscaling.loading.owners import Owners, at, controller_in, entries, image_names, put, template_in
-from stowplan_autoscaling.loading.workloads.managers import managers_of
 from stowplan_autoscaling.spec.errors import some_of
 from stowplan_autoscaling.spec.gaps import Notices
 from stowplan_autoscaling.text.terms import Term
@@ -65,7 +64,6 @@ class Growth(NamedTuple):
     """Whether the old pods stay, as in a paused Deployment."""
     strategy: Object | None = None
     """The strategy of a Deployment after the sync."""
-    replaces: Key | None = None
 
 
 def growth_of_others(base: BaseIndex, namespace: str, recorded: RecordedUse) -> Iterator[Growth]:
@@ -77,11 +75,6 @@ def growth_of_others(base: BaseIndex, namespace: str, recorded: RecordedUse) -> 
         if not _is_workload_in(namespace, key) or is_edited or not template_in(written):
             continue
         live = running.get(key) or _take_predecessor(written, unwritten)
-        if live is None and base.is_deployed(key) and (dropped := _take_dropped(base, unwritten)):
-            old, new = (_pod_specs(version, version, base.cluster)[0] for version in (dropped, written))
-            before, after = live_replicas(dropped), base.synced_replicas(key, recorded)
-            yield Growth(key, Pods(old, before), Pods(new, after), may_free_room=False, replaces=key_of(dropped))
-            continue
         present, amounts = amounts_of(live or written), amounts_of(written)
         is_resized = any(in_milli(amounts[name]) != in_milli(present.get(name)) for name in amounts if name != REPLICAS)
         before, after = live_replicas(live), base.synced_replicas(key, recorded)
@@ -102,17 +95,6 @@ def _take_predecessor(written: Object, unwritten: list[Object]) -> Object | None
     """Remove and return the cluster's workload that the base has given this name or kind, if there is one."""
     for live in unwritten:
         if image_names(template_in(live)) == image_names(template_in(written)):
-            unwritten.remove(live)
-            return live
-    return None
-
-
-def _take_dropped(base: BaseIndex, unwritten: list[Object]) -> Object | None:
-    """Remove and return a workload that the base lacks, although it has others of the same application or release."""
-    in_base = {tuple(managers_of(live)) for key, live in base.live.items() if key in base.versions}
-    for live in unwritten:
-        managers = tuple(managers_of(live))
-        if managers and managers in in_base:
             unwritten.remove(live)
             return live
     return None
@@ -160,12 +142,10 @@ def with_growth(
         workload, before, after = grown.workload, grown.before, grown.after
         try:
             old, new = (_charge(pods.spec, quota, ranges) for pods in (before, after))
-            is_stuck = grown.keeps_pods or (_must_surge(grown) and not _has_room(quota, new))
+            is_stuck = grown.keeps_pods or (_must_surge(grown) and not _has_room(quota, new, cluster, ranges))
         except (msgspec.ValidationError, QuantityError, ValueError):
             # The loader reports a malformed object of the snapshot, with its file and field.
             return None
-        if grown.replaces:
-            warnings.append(f"{workload} of {Term.BASE} is assumed to replace {grown.replaces} under {key}")
         if is_stuck and any(amount.nanos < old.get(resource, amount).nanos for resource, amount in new.items()):
             warnings.append(f"the smaller pods that {Term.BASE} has for {workload} cannot roll out, and free no room")
             raise_to(new, old)
@@ -204,9 +184,14 @@ def _must_surge(grown: Growth) -> bool:
     return surge > 0 and scaled_value(limits["maxUnavailable"], replicas, round_up=False) == 0
 
 
-def _has_room(quota: Object, pod: Amounts) -> bool:
-    """Return whether a quota admits one more pod beside what its status counts."""
+def _has_room(quota: Object, pod: Amounts, cluster: Sequence[Object], ranges: Sequence[Object]) -> bool:
+    """Return whether a quota admits one more pod beside what its status counts, or else beside its workloads."""
     hard, used = parse_amounts(at(quota, "spec", "hard")), parse_amounts(at(quota, "status", "used"))
+    if not used:
+        for value in cluster:
+            is_revision = value["kind"] == "ReplicaSet" and controller_in(value)
+            if _is_workload_in(key_of(quota).namespace, key_of(value)) and not is_revision:
+                add(used, _charge(at(template_in(value), "spec"), quota, ranges), live_replicas(value))
     add(used, pod)
     return all(used[resource].nanos <= hard[resource].nanos for resource in pod)
 
