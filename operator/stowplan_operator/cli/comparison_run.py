@@ -371,13 +371,17 @@ def _warning_lines(plan: Plan) -> dict[str, str]:
 
 def _caveats(plan: Plan) -> dict[str, str]:
     """Return the warnings that an answer may state too, each with the clause that it would use."""
-    clauses = {}
+    from stowplan_operator.planning.steps import NO_HISTORY
+
+    clauses: dict[str, str] = {}
     for loaded in plan.loaded.values():
         clauses |= {gap.text: gap.reason for gap in loaded.gaps}
         if recording := loaded.spec.recording:
             clauses |= {text: text for text in (*recording.notes, *recording.warnings)}
         if loaded.frozen is not None:
             clauses[loaded.frozen.summary] = loaded.frozen.summary
+    # Any other cause of a missing history is news to the user.
+    clauses[NO_HISTORY.format(cause="--no-prometheus")] = "no history"
     return clauses
 
 

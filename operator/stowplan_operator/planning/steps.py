@@ -45,7 +45,7 @@ from .recorder import keep_recording
 from .sources import Cluster, Inputs, Report, Sources, silent
 from .without_runs import remove_answer
 
-_PRESENT_LOAD: Final = "the load is that of the snapshot, and no peak is known"
+NO_HISTORY: Final = "no history ({cause}): the load is that of the snapshot, and no peak is known"
 _WITHOUT_HISTORY: Final = 3600
 """A cluster without a history runs for about this many seconds."""
 _NO_SIMULATION: Final = (
@@ -367,7 +367,7 @@ def fit_simulation(
     kept: KeptFit | None = None,
 ) -> dict[str, bytes]:
     """Returns the files of the Simulation directory, with warnings about what could not be read. Raises InputError."""
-    absence = [f"no history ({sources.absence}): {_PRESENT_LOAD}"] if history is None else []
+    absence = [NO_HISTORY.format(cause=sources.absence)] if history is None else []
     settings = replace(settings, warnings=[*cluster.warnings, *settings.warnings, *absence])
     if cluster.age_warning:
         settings = replace(settings, notes=[cluster.age_warning, *settings.notes])

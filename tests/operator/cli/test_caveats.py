@@ -51,6 +51,8 @@ def test_each_caveat_is_said_at_most_once(cpu, options, times):
     text = screen(openshift({"cpu": cpu}), *options)
     assert text.count("frozen") == text.count("controller, catalogsource shop/catalog") == times, text
     assert text.count("subscription") == 1, text
+    assert "no history" in text
+    assert "warning: no history" not in text
     assert "other parts of the cluster" not in text
 
 
