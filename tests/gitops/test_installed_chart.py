@@ -104,7 +104,8 @@ def test_the_alerts_read_metrics_that_exist_and_none_fires(cluster, prometheus):
     cluster.until(lambda: {by["worker_group"]: n for by, n in query(prometheus, leaders)} == expected, "both lead")
     declared = requests.get(f"{prometheus}/api/v1/metadata", timeout=60).json()["data"].keys()
     for rule in alerts():
-        names = re.findall(r"\b(?:stowplan|scheduler|leader_election)_\w+", rule["expr"])
+        without_labels = re.sub(r"\b(?:by|on) ?\([^)]*\)|\{[^}]*\}", "", rule["expr"])
+        names = re.findall(r"\b(?:stowplan|scheduler|leader_election)_\w+", without_labels)
         assert {name.removesuffix("_bucket") for name in names} - declared == set()
         if rule["labels"]["severity"] == "critical":
             assert query(prometheus, rule["expr"]) == [], rule["alert"]
