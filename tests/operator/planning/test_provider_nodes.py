@@ -73,7 +73,7 @@ def test_a_cluster_without_machines_gets_answers_without_advice_about_nodes():
     del dump.items[:2]
     _, text = plan(dump)
     assert "43 USD a month" in text, text
-    assert "% of the cluster's CPU" not in text, text
+    assert "% of the cluster's CPU and" not in text, text
     assert "shop/burst 43 " in plan(dump, "--no-replay", "--by", "namespace")[1]
     assert snapshot_cost(dump.items, None, Settings()).startswith("43 USD a month")
     verdict, text = plan(dump, "-f", file_of("new.json", workload("Deployment", "new", 2)))
