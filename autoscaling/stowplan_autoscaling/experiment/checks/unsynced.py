@@ -24,7 +24,7 @@ def unsynced_workloads(loaded: LoadedSimulation) -> dict[str, UnsyncedWorkload]:
 
 
 def with_synced(loaded: LoadedSimulation, name: str, in_git: UnsyncedWorkload) -> LoadedSimulation:
-    """Return a simulation in which a workload starts anew with Git's containers and strategy."""
+    """Return a simulation in which a workload is recreated with Git's containers and strategy."""
     owners, objects = Owners(loaded.objects), []
     for manifest in loaded.objects:
         if manifest.described == name:
