@@ -72,6 +72,15 @@ def test_a_higher_minimum_is_no_harm_to_a_statefulset_whose_pods_start_one_by_on
     assert not compared(tmp_path, scene, higher).rulings_of("new", "harm")
 
 
+@pytest.mark.slow
+def test_a_slower_start_is_harm_to_a_statefulset_whose_load_rises_early(tmp_path):
+    scene, slower = rush(nodes=3, kind="StatefulSet"), deployment(replicas=4) | {"kind": "StatefulSet"}
+    scene["spec"]["duration"] = "15m"
+    slower["spec"]["minReadySeconds"] = 240
+    harms = compared(tmp_path, scene, slower).rulings_of("new", "harm")
+    assert "notRunning.shop/web" in [harm.metric for harm in harms]
+
+
 def test_the_pods_of_a_rollout_do_not_count(tmp_path):
     scene = rush(nodes=3)
     scene["spec"]["demand"] = [visits(steps(("0s", 190)))]

@@ -37,18 +37,25 @@ def test_a_drain_of_one_pod_after_the_other_is_not_overdue():
 
 
 @pytest.mark.parametrize(
-    ("raised", "pods", "is_ordered", "is_overdue"),
+    ("raised", "pods", "size", "is_overdue"),
     [
-        pytest.param(15, 6, True, False, id="a higher minimum"),
-        pytest.param(15, 6, False, True, id="pods that could start together"),
-        pytest.param(15, 4, True, True, id="the fifth pod never comes"),
-        pytest.param(900, 6, True, True, id="the load asks for them later"),
+        pytest.param(15, 6, 10, False, id="a higher minimum"),
+        pytest.param(15, 6, 0, True, id="pods that could start together"),
+        pytest.param(15, 4, 10, True, id="the fifth pod never comes"),
+        pytest.param(900, 6, 10, True, id="the size rises later"),
+        pytest.param(90, 6, 4, True, id="the load asks for them at once"),
     ],
 )
-def test_an_ordered_statefulset_may_take_its_time_to_reach_its_first_size(raised, pods, is_ordered, is_overdue):
+def test_an_ordered_statefulset_may_take_its_time_to_reach_its_first_size(raised, pods, size, is_overdue):
     readied = [raised + 120 * number for number in range(1, pods + 1)]
     ready = [(0, 4), *((time, count) for count, time in enumerate(readied, 5))]
-    assert (overdue([(0, 4), (raised, 10)], ready, readied, is_ordered=is_ordered) > 0) == is_overdue
+    assert (overdue([(0, 4), (raised, 10)], ready, readied, ordered_size=size) > 0) == is_overdue
+
+
+def test_an_ordered_statefulset_that_loses_its_pods_early_is_overdue():
+    readied = range(180, 1000, 120)
+    ready = [(0, 10), (60, 3), *((time, count) for count, time in enumerate(readied, 4))]
+    assert overdue([(0, 10)], ready, readied, ordered_size=10) == overdue([(0, 10)], ready, readied) > 0
 
 
 def test_a_short_run_has_a_shorter_grace_period():

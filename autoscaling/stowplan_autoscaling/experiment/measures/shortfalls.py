@@ -59,22 +59,22 @@ def read_replicas(folder: str) -> dict[str, Replicas]:
     return {name: Replicas(Held(table[0], table[1]), Held(table[0], table[2])) for name, table in tables.items()}
 
 
-def overdue_seconds(replicas: Replicas, readied: Floats, grid: Grid, *, is_ordered: bool = False) -> float:
+def overdue_seconds(replicas: Replicas, readied: Floats, grid: Grid, *, ordered_size: int = 0) -> float:
     """Replica-seconds of replicas that were missing a grace period ago and have not come since.
 
     `readied`: when pods of the workload first became ready. While nodes are drained one after the other, some replica
-    is always missing, but none for long. `is_ordered`: its pods start one by one, so the size that it gets when the run
-    begins, such as a higher minimum, is not overdue while it grows towards it.
+    is always missing, but none for long. `ordered_size` is the size or minimum of a workload whose pods start one by
+    one. That size is not overdue while the workload first grows towards it, but what the load asks beyond it is.
     """
     if not np.any(replicas.ready.at(grid.moments) < replicas.wanted.at(grid.moments)):
         return 0.0
     ready = grid.windows(replicas.ready)
     count = np.searchsorted(np.sort(readied), grid.moments, side="right")
     came = np.maximum(ready.max(axis=1), ready[:, 0] + count[_STEPS:] - count[:-_STEPS])
-    if is_ordered:
-        first_size = replicas.wanted.at(grid.moments)[_STEPS]
-        is_growing = (ready[:, -1] > ready[:, 0]) & (np.maximum.accumulate(ready[:, -1]) < first_size)
-        came = np.where(is_growing, first_size, came)
+    if ordered_size:
+        first_size = min(ordered_size, replicas.wanted.at(grid.moments)[_STEPS])
+        is_growing = (ready[:, -1] > ready[:, 0]) & (np.maximum.accumulate(ready.max(axis=1)) < first_size)
+        came = np.where(is_growing, np.maximum(came, first_size), came)
     return float(np.maximum(grid.windows(replicas.wanted).min(axis=1) - came, 0).sum() * grid.step)
 
 

@@ -9,6 +9,7 @@ from typing import TYPE_CHECKING, Final
 import numpy as np
 
 from stowplan_autoscaling.inputs.keys import LONG_RUNNING, REPLICATED, Key
+from stowplan_autoscaling.inputs.replica_bounds import SCALER_GROUPS, bounds_of
 from stowplan_autoscaling.loading.owners import dig
 from stowplan_autoscaling.loading.queue_workers import queue_workers
 from stowplan_autoscaling.spec.measures import BACKLOG, LOSS_RISKS, MESSAGE_WAIT, NODE_RISK, ZONE_RISK
@@ -54,7 +55,7 @@ def workload_metrics(
         *_counted(report),
         *_queues(folder, loaded),
         *_throttling(report, loaded),
-        *_replicas(folder, report.reached, pods, _ordered_sets(loaded)),
+        *_replicas(folder, report.reached, pods, _ordered_sizes(loaded)),
         *_waits(report.reached, pods, shortages),
         *_capacity(report, loaded, shortages),
     ]
@@ -111,23 +112,25 @@ def _throttling(report: RunReport, loaded: LoadedSimulation) -> Iterator[Entry]:
             yield "throttleDelay", each.workload, sum(one.delay for one in each.throttling)
 
 
-def _ordered_sets(loaded: LoadedSimulation) -> set[str]:
-    """Return the StatefulSets that create a pod only when the one before it is ready."""
+def _ordered_sizes(loaded: LoadedSimulation) -> dict[str, int]:
+    """Return the minimum, or else the size, of each StatefulSet that creates a pod only after the last is ready."""
+    bounds = (bounds_of(kind, scaler.value) for kind in SCALER_GROUPS for scaler in loaded.of(kind))
+    minimums = {" ".join(bound.target): bound.least for bound in bounds}
     return {
-        manifest.described
+        manifest.described: minimums.get(manifest.described, dig(manifest.value, "spec", "replicas") or 1)
         for manifest in loaded.of("StatefulSet")
         if dig(manifest.value, "spec", "podManagementPolicy") != "Parallel"
     }
 
 
-def _replicas(folder: Path, end: float, pods: Mapping[str, Pods], ordered: Collection[str]) -> Iterator[Entry]:
+def _replicas(folder: Path, end: float, pods: Mapping[str, Pods], ordered: Mapping[str, int]) -> Iterator[Entry]:
     grid = Grid(end)
     for name, replicas in read_replicas(str(folder)).items():
         if _kind(name) in REPLICATED:
             yield "replicaHours", name, replicas.wanted.mean(0.0, end) * end / _HOUR
         if not _is_batch(name):
             readied = pods[name].ready if name in pods else np.zeros(0)
-            overdue = overdue_seconds(replicas, readied[~np.isnan(readied)], grid, is_ordered=name in ordered)
+            overdue = overdue_seconds(replicas, readied[~np.isnan(readied)], grid, ordered_size=ordered.get(name, 0))
             yield "notRunning", name, overdue / _HOUR
     for name, own in pods.items():
         if _is_batch(name):
