@@ -176,6 +176,15 @@ def test_do_not_disrupt_counts_when_the_change_adds_it(tmp_path):
     assert start_of(tmp_path, web(), protected(web(), "web").of("Deployment")) == ("drifted", 0)
 
 
+@pytest.mark.parametrize("kind", ["Deployment", "Rollout"])
+@pytest.mark.parametrize(("cpu", "pending"), [("500m", 0), ("600m", 1)])
+def test_no_rollout_of_the_change_begins_on_cordoned_nodes(tmp_path, kind, cpu, pending):
+    cluster, changed = node_group("aws"), node_group("aws")
+    cluster.running(workload(kind, "web", 3))
+    changed.add(workload(kind, "web", 3, cpu=cpu))
+    assert start_of(tmp_path, cluster, protected(changed, "web").of(kind)) == ("drifted", pending)
+
+
 @pytest.mark.parametrize(("team", "is_drained"), [({}, True), ({"team": "web"}, False)])
 def test_each_old_node_that_a_protected_pod_could_keep_is_drained(tmp_path, team, is_drained):
     cluster = protected(node_group("aws", nodes=4).deployment("web", 2, nodeSelector=team), "web")

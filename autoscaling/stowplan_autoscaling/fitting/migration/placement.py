@@ -13,9 +13,10 @@ from pydantic import ValidationError
 
 from stowplan_autoscaling.fitting.snapshot import Object, controller_key, dig, key_of
 from stowplan_autoscaling.inputs.decode import without_nulls
-from stowplan_autoscaling.inputs.keys import Key
+from stowplan_autoscaling.inputs.keys import CONVERTED, REPLICATED, Key
+from stowplan_autoscaling.loading.changed_fields import changed_checksums, changed_fields
 from stowplan_autoscaling.loading.manifests import Manifest
-from stowplan_autoscaling.loading.owners import Owners, at, is_selected_by, put, template_of
+from stowplan_autoscaling.loading.owners import Owners, at, is_selected_by, put, template_in, template_of
 from stowplan_autoscaling.loading.pools.group_edits import OUTDATED
 from stowplan_autoscaling.loading.pools.selection import satisfies
 from stowplan_autoscaling.loading.workloads.pool_use import pod_of
@@ -120,6 +121,19 @@ def changed_templates(edited: Sequence[Manifest], owners: Owners, pods: Sequence
     return {key_of(pod): new for pod in pods if (new := templates.get(str(controller_key(pod))))}
 
 
+def rolling_out(edited: Sequence[Manifest], owners: Owners, objects: Sequence[Object]) -> list[Manifest]:
+    """Return the workloads to which the user gives another pod template than their last one among `objects`."""
+    present = {key_of(value): value for value in objects}
+    found = []
+    for workload in edited:
+        if workload.value is not owners.objects[workload.described].value:
+            versions = present.get(key_of(workload.value)), workload.value
+            leaves = *changed_fields(*versions), *changed_checksums(*versions)
+            if any(leaf.keys[:2] == ("spec", "template") for leaf in leaves):
+                found.append(workload)
+    return found
+
+
 def never_evicted(objects: Sequence[Manifest], owners: Owners) -> Iterator[Manifest]:
     """Return the workloads whose budget allows no eviction, and those with do-not-disrupt that would lose work."""
     pods = [pod for pod in objects if pod.kind == "Pod"]
@@ -148,7 +162,9 @@ def protected_beforehand(
 
     It comes before the move. Beside the drains, it would put all replicas on the first new node.
     """
-    known = {key_of(value): value for value in objects if value["kind"] in {"ReplicaSet", "Deployment", "StatefulSet"}}
+    known = {
+        key_of(value): value for value in objects if value["kind"] in {*REPLICATED, *CONVERTED} and template_in(value)
+    }
     for pod in running:
         if is_protected(successor := successors.get(key_of(pod), {})):
             path = ("spec", "template", "metadata", "annotations", DO_NOT_DISRUPT)
