@@ -17,6 +17,7 @@ import yaml
 from kubernetes.utils import parse_quantity
 from prometheus_client.parser import text_string_to_metric_families
 
+from end_to_end import questions
 from integration.given_cluster import GivenCluster, given_kubeconfig
 from integration.kube_api import sure
 from integration.kubectl import Kubectl
@@ -205,11 +206,9 @@ def answer_to(cluster, spec):
 
 @pytest.mark.parametrize("executor", ["Child", "Job"])
 def test_a_question_is_answered_in_a_container(cluster, executor, repository, tmp_path):
-    question = yaml.safe_load((repository / "examples/question/simulation.yaml").read_text())
-    with answer_to(cluster, {**question["spec"], "run": {"executor": executor}}) as status:
+    with answer_to(cluster, questions.example_question(repository, executor)) as status:
         cluster.kubectl("wait", "--for=condition=Harmless", f"sim/{NAME}", "--timeout=0")
-        assert status["lastResult"]["outcome"] == "NoHarm"
-        assert status["lastResult"]["message"].startswith("No harm found. Saves about ")
+        questions.assert_example_saves(status)
         cluster.stowplan("report", NAME, "--output", tmp_path / "report.html")
         assert "<html" in (tmp_path / "report.html").read_text()
 
@@ -307,12 +306,10 @@ def wait_for_history(cluster, minutes=5):
 def test_a_live_question_reads_prometheus(cluster, executor, setting, outcome):
     """The run needs cluster DNS and the chart's egress rule. Only the recorded usage shows that 16Mi is too little."""
     wait_for_history(cluster)
-    change = {"set": [f"deploy/stowplan-monitoring/prometheus:{setting}"]}
-    with answer_to(cluster, {"duration": "5m", "run": {"executor": executor, "live": {}}, "change": change}) as status:
+    question = questions.live_question(f"deploy/stowplan-monitoring/prometheus:{setting}", executor)
+    with answer_to(cluster, question) as status:
         print(cluster.kubectl("get", "sim", NAME, "-o", "yaml"))
-        assert status["lastResult"]["outcome"] == outcome
-        if outcome == "Harm":
-            assert "raise the memory limit" in status["lastResult"]["findings"][0]["fix"]
+        questions.assert_live_outcome(status, outcome)
 
 
 @pytest.mark.timeout(2700)
@@ -320,12 +317,8 @@ def test_a_live_question_reads_prometheus(cluster, executor, setting, outcome):
 def test_a_live_question_reads_prometheus_for_a_review(cluster, executor, repository, tmp_path):
     """Advice needs half an hour of history, so this test is the last."""
     wait_for_history(cluster, minutes=35)
-    review = yaml.safe_load((repository / "deploy/kustomize/review/simulation.yaml").read_text())
-    # So short a history gets advice only in a window that the user chose.
-    run = {**review["spec"]["run"], "executor": executor, "tune": {"lookback": "14d"}}
-    with answer_to(cluster, {"run": run}) as status:
-        advice = status["lastResult"]["advice"]
-        assert advice["repairCount"] + advice["changeCount"] > 0
+    with answer_to(cluster, questions.short_review(repository, executor)) as status:
+        questions.assert_review_advises(status)
         cluster.stowplan("report", NAME, "--output", tmp_path / "report.html", "--results", tmp_path)
         patches = list(tmp_path.glob("patches/*_*.yaml"))
         assert patches

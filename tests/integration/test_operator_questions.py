@@ -6,6 +6,7 @@ import pytest
 import yaml
 from click.testing import CliRunner
 
+from end_to_end import questions
 from integration.kube_api import sure
 from integration.recorded_shop import recorded_shop
 from integration.simulation_bench import conditions, settled, simulation, warnings_about
@@ -97,6 +98,17 @@ def test_by_default_a_change_gets_the_answer_of_a_quick_plan(site, tmp_path):
     assert printed.startswith(words_of(last["message"]))
     assert last["outcome"] == "Harm"
     assert code == 3
+
+
+def test_the_example_gets_the_answer_that_the_kind_suite_expects(site, repository):
+    sure(site.api.create(simulation("example", questions.example_question(repository, "Child"))))
+    questions.assert_example_saves(settled(site.api, site.operator, "example"))
+
+
+def test_live_questions_get_the_answers_that_the_kind_suite_expects(site):
+    for name, setting, outcome in (("less", "memoryLimit=256Mi", "Harm"), ("more", "replicas=4", "NoHarm")):
+        sure(site.api.create(simulation(name, questions.live_question(f"deploy/shop/checkout:{setting}", "Child"))))
+        questions.assert_live_outcome(settled(site.api, site.operator, name), outcome)
 
 
 def shown_below(command, page):

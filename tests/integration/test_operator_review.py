@@ -16,6 +16,7 @@ import pytest
 import yaml
 from click.testing import CliRunner
 
+from end_to_end import questions
 from gitops.helm import rendered
 from gitops.monitoring import dashboard_queries, query
 from integration.control_plane import HOST
@@ -173,6 +174,14 @@ def test_a_job_gets_the_prices_and_a_workload_without_advice_has_its_requests(si
 
     site.operator.until(cores, "the series are loaded")
     assert cores() == [("request", "1.0")]
+
+
+def test_a_review_gets_the_advice_that_the_kind_suite_expects(site, repository):
+    review = simulation("short", questions.short_review(repository, "Child"))
+    site.bench.kubectl("apply", "--filename=-", stdin=yaml.safe_dump(review))
+    questions.assert_review_advises(settled(site.api, site.operator, "short"))
+    assert fetch(site, "short")
+    site.bench.kubectl("delete", "sim/short")
 
 
 def apply(site, folder):
