@@ -57,7 +57,7 @@ def commit(folder, old, **pod):
 
 def test_a_pass_says_what_it_rests_on_and_a_stage_that_is_skipped_in_silence_passes_nothing(tmp_path, monkeypatch):
     cluster, change = Cluster(3).deployment("web", 3), "--set=deploy/web:replicas=4"
-    assert "This rests on no history" in plan(tmp_path, cluster, change, GATE)
+    assert "There is no history" in plan(tmp_path, cluster, change, GATE)
     assert checks(tmp_path) == {"cluster": "ran", "replay": "ran", "peak": "not-run", "rollouts": "ran"}
     monkeypatch.setattr(driver, "STAGES", [stage for stage in stages.STAGES if stage is not stages.usual_peak])
     assert 'Not evaluated: the check "peak" did not run' in plan(tmp_path, cluster, change, GATE, code=3)

@@ -44,7 +44,7 @@ def _window(report: ComparisonReport) -> str:
     if report.usual_peak is not None and report.usual_peak.is_checked:
         return f"This rests on the {in_words(report.duration)} from {day_and_time(report.usual_peak.window_start)}."
     if report.backtest is None:
-        return "This rests on no history, so no peak was checked."
+        return "There is no history, so no peak was checked."
     return f"This rests on {in_words(report.duration)} of history. No other day was checked."
 
 
