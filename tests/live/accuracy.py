@@ -92,8 +92,11 @@ def packing_sentence(predictions):
     for row in predictions:
         if row.change == "pack":
             packed.setdefault(PACKED.get(row.trial, "Deployments"), []).append(row.cost.real)
-    effects = [f"by {span(changes, '%', '+')} for {workloads}" for workloads, changes in packed.items()]
-    return f"Bin-packing alone changed the real cost {', and '.join(effects)}.\n"
+    sentences = []
+    for workloads, changes in packed.items():
+        effect = "it changed the cost" if sentences else "bin-packing alone changed the real cost"
+        sentences.append(f"For {workloads}, {effect} by {span(changes, '%', '+')}.")
+    return " ".join(sentences) + "\n"
 
 
 def trial_cell(rows):

@@ -26,7 +26,7 @@ def test_the_headline_gives_the_largest_errors_and_counts_what_is_held_out():
     assert "at most 7.0 percentage points off**" in text
     assert "1 of them held out" in text
     assert "differ by 2.0% to 5.4%" in text
-    assert "by +0.5% for Deployments, and by -26.0% for Jobs" in packing_sentence(predictions)
+    assert "by +0.5%. For Jobs that may not be evicted, it changed the cost by -26.0%." in packing_sentence(predictions)
 
 
 def large_changes():
