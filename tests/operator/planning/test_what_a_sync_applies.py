@@ -59,6 +59,18 @@ def test_only_listed_files_fill_a_quota(write, fields, listed, files, is_full):
     assert [finding.check for finding in found] == ["admission"] * is_full
 
 
+def test_a_file_that_the_change_adds_to_the_list_fills_a_quota(write):
+    inputs, results, _ = write([WEB, QUOTA], [WEB], [WEB])
+    for side, web, listed in (("old", WEB, []), ("new", workload(replicas=3), ["api.yaml"])):
+        Path(side).mkdir(exist_ok=True)
+        for name, value in (
+            FLAT | {"web.yaml": web, "kustomization.yaml": {"resources": ["web.yaml", *listed]}}
+        ).items():
+            Path(side, name).write_text(yaml.safe_dump(value))
+    found = static_findings(*sides(inputs, results, Proposal(files=["new"], base=["old"])))
+    assert [finding.check for finding in found] == ["admission"]
+
+
 def application(destination="default", options=("RespectIgnoreDifferences=true",), **rule):
     spec = {
         "destination": {"namespace": destination},

@@ -307,9 +307,11 @@ class ProposedChange:
     def _applied_base(self) -> dict[str, list[Object]]:
         from .listed_files import listed_files
 
-        edited = {id(entry.pair.old) for entry in self._entries}
-        changed = [source for source, values in self._old.files.items() if not edited.isdisjoint(map(id, values))]
-        return listed_files(self._old.files, changed)
+        files, edited = self._old.files, {id(entry.pair.old): entry.pair.latest for entry in self._entries}
+        changed = [source for source, values in files.items() if not edited.keys().isdisjoint(map(id, values))]
+        # The sync follows a kustomization as the change leaves it.
+        latest = {source: [edited.get(id(value), value) for value in values] for source, values in files.items()}
+        return {source: files[source] for source in listed_files(latest, changed)}
 
     @property
     def may_revert_limits(self) -> bool:
