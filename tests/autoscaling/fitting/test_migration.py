@@ -118,6 +118,13 @@ def test_the_node_class_has_a_pod_limit_that_is_a_setting(tmp_path, cloud, name,
     assert dig(migrate(tmp_path, cluster)[1]["spec"], *path.split(".")) == written
 
 
+def test_the_written_files_name_the_defaults_to_check(tmp_path):
+    cluster, out = node_group("aws"), Output()
+    migrated(cluster.items, load_simulation(cluster.write(tmp_path)), (), out)
+    written = b"".join(out.files.values()).decode()
+    assert all(default in written for default in ("hop limit", "expireAfter", "startupTaints"))
+
+
 def test_windows_is_refused_on_azure(tmp_path):
     with pytest.raises(InputError, match="node group web runs Windows"):
         migrate(tmp_path, labelled(node_group("azure"), {"kubernetes.io/os": "windows"}))

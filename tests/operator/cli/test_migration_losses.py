@@ -10,7 +10,7 @@ from stowplan_autoscaling.loading.load import load_simulation
 from stowplan_autoscaling.loading.queries.migration import without_memory_request
 from support.commands import invoke
 from support.eks_dump import stored, template, workload
-from support.migrations import migrate, node_group
+from support.migrations import migrate, node_group, without_requests
 
 OPTIONS = ("--migrate", "karpenter", "--snapshot", "cluster.json", "--no-prometheus", "-j1", "--no-report")
 SIZED = {"resources": {"requests": {"memory": "50Mi"}}}
@@ -48,6 +48,15 @@ def test_only_the_main_container_or_the_pod_sizes_a_workload(containers, default
     cluster.running(web)
     objects = load_simulation(cluster.write(Path())).objects
     assert [found.name for found in without_memory_request(objects, objects)] == ["web"] * is_unsized
+
+
+def test_daemon_sets_and_kube_system_need_no_memory_request():
+    cluster = node_group("aws").deployment("dns", 2)
+    for value in cluster.items[len(cluster.nodes) :]:
+        value["metadata"]["namespace"] = "kube-system"
+    cluster.deployment("web", 2).daemons("agent")
+    objects = load_simulation(without_requests(cluster).write(Path())).objects
+    assert [found.name for found in without_memory_request(objects, objects)] == ["web"]
 
 
 def with_groups(*names):

@@ -65,3 +65,9 @@ def test_a_scheduler_that_packs_but_spreads_replicas_does_not_read_as_full_agree
 
 def test_another_version_of_the_default_profile_is_no_disagreement():
     assert shadow_figures({"placed": 5, "agreed": 5, "unexplained": 7, "contrary": 2})["agreementPercent"] == 100
+
+
+def test_the_likely_causes_are_given_only_if_most_pods_are_counted_apart():
+    most, half = (shadow_summary(shadow_figures({"placed": 5, "agreed": 5, "unexplained": apart})) for apart in (6, 5))
+    assert "That is most pods. Likely causes:" in most
+    assert half.endswith("Same or equally good node for 5 of the other 5 pods (100%).")
