@@ -13,6 +13,7 @@ import inspect
 import json
 import tarfile
 from pathlib import Path
+from types import SimpleNamespace
 
 import click
 import msgspec
@@ -29,6 +30,7 @@ from stowplan_autoscaling.results import read_summary
 from stowplan_autoscaling.text.markdown import markdown
 from stowplan_autoscaling.tuning import TuningReport
 from stowplan_operator.cli import cli
+from stowplan_operator.simulations.summary import summary_of
 
 pytestmark = pytest.mark.shares_runs
 
@@ -414,6 +416,18 @@ def test_a_stored_recording_keeps_its_short_history(tmp_path):
     assert printed.startswith("Caution")
 
 
+def test_stored_landings_open_whole_and_give_the_same_placement():
+    with tarfile.open(HERE / "0.14.0.tar.gz") as archive:
+        text = archive.extractfile("landings-0.14/comparison.json").read()
+        last_result = json.load(archive.extractfile("last-result-0.14.json"))
+    report = read_comparison(text)
+    opened = json.loads(msgspec.json.encode(report))
+    assert opened["candidates"][1]["afterReleases"]["landings"]
+    assert_keeps(opened, json.loads(text))
+    (candidate,) = summary_of(SimpleNamespace(report=report), has_change=False)["candidates"]
+    assert candidate["placement"] == last_result["candidates"][0]["placement"]
+
+
 def test_a_stored_drill_opens(tmp_path):
     with tarfile.open(HERE / "0.2.0.tar.gz") as archive:
         archive.extractall(tmp_path, filter="data")
@@ -476,3 +490,7 @@ def test_crds_keep_every_field_and_take_stored_resources(stored):
     for file in [*sorted((stored / "objects").glob("*.yaml")), HERE / "question-0.6.yaml"]:
         for value in yaml.safe_load_all(file.read_text()):
             assert _misfits(value, new[f"{value['apiVersion']} {value['kind']}"], "") == [], file.name
+    with tarfile.open(HERE / "0.14.0.tar.gz") as archive:
+        candidates = json.load(archive.extractfile("last-result-0.14.json"))["candidates"]
+    last_result = new["stowplan.io/v1alpha1 Simulation"]["properties"]["status"]["properties"]["lastResult"]
+    assert _misfits(candidates, last_result["properties"]["candidates"], ".status.lastResult.candidates") == []
