@@ -2,6 +2,7 @@
 
 import json
 import math
+import re
 import threading
 import time
 from http.server import BaseHTTPRequestHandler, ThreadingHTTPServer
@@ -43,17 +44,19 @@ def test_every_selector_must_name_the_cluster(query, is_missing):
     assert bool(missing_matchers(query, {"cluster": "prod"})) == is_missing
 
 
-def store(ups, now, pods=1):
-    """Return a store whose targets were scraped every 30 s from time 0, and the list of its queries."""
+def store(ups, now, pods=1, interval=30):
+    """Return a store whose targets were scraped from time 0, and the list of its queries."""
     targets, asked = [{"job": "web", "instance": str(number)} for number in range(pods)], []
 
     def ask(query):
         asked.append(query)
-        history = [(30 * number, up) for number, up in enumerate(ups)]
+        history = [(interval * number, up) for number, up in enumerate(ups)]
         if query.startswith("group"):
             history = [(now, 1)]
         elif query.startswith("timestamp") and history:
             history = [(now, history[-1][0])]
+        elif window := re.search(r"\[(\d+)m]$", query):
+            history = [(moment, up) for moment, up in history if moment > now - 60 * int(window[1])]
         return [(labels, history) for labels in targets if history]
 
     return ask, asked
@@ -84,6 +87,11 @@ def test_data_of_unknown_age_counts_with_a_doubt(query, doubt):
     found = freshness(query, store([], 0)[0])
     assert found.scraped == math.inf
     assert doubt in found.doubts[0]
+
+
+def test_a_target_that_is_scraped_every_four_minutes_is_not_down_in_between():
+    ask, _ = store([1, 1], 470, interval=240)
+    assert freshness("queue_length", ask).scraped == 770
 
 
 def store_without_instances(*ups):

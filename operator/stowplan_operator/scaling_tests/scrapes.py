@@ -26,6 +26,8 @@ _SCRAPE_SECONDS: Final = 10.0
 """A sample has the time at which its scrape began, and the scrape may take this long by default."""
 _LONGEST_DELAY: Final = 60.0
 """A store may show samples this much later, as with remote write or VictoriaMetrics' latency offset."""
+_HISTORY: Final = "10m"
+"""This holds two scrapes of any target that instant queries always see, which look back five minutes."""
 _SERVICE_LABELS: Final = ("namespace", "service", "app")
 _KUBE_STATE_METRICS: Final = (
     (Matcher("__name__", "=~", "kube_node_info|kube_pod_info|kube_deployment_spec_replicas"),),
@@ -161,7 +163,7 @@ class Scrapes:
         up, asked = Selector("up", (Matcher("job", "=~", "|".join(sorted(jobs))),)), self._clock()
         latest = {_identity(labels): points[0] for labels, points in self._ask(f"timestamp({up})")}
         targets = []
-        for labels, points in self._ask(f"{up}[5m]"):
+        for labels, points in self._ask(f"{up}[{_HISTORY}]"):
             scope = {label: labels[label] for label in self._scope if label in labels}
             is_named = _any_within(scope, by_instance.get(labels.get("instance", ""), []))
             if is_named or _any_within(scope, by_instance.get("", [])):
