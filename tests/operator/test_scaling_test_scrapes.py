@@ -89,6 +89,13 @@ def test_data_of_unknown_age_counts_with_a_doubt(query, doubt):
     assert doubt in found.doubts[0]
 
 
+@pytest.mark.parametrize("query", ['absent(ALERTS{alertname="KubeHpaMaxedOut"})', "ALERTS_FOR_STATE"])
+def test_an_alert_about_a_job_that_is_down_does_not_make_it_the_exporter_of_alerts(query):
+    found = freshness(query, store([0, 0], 37)[0])
+    assert found.scraped == math.inf
+    assert "alerting rules" in found.doubts[0]
+
+
 def test_a_target_that_is_scraped_every_four_minutes_is_not_down_in_between():
     ask, _ = store([1, 1], 470, interval=240)
     assert freshness("queue_length", ask).scraped == 770

@@ -28,6 +28,8 @@ _LONGEST_DELAY: Final = 60.0
 """A store may show samples this much later, as with remote write or VictoriaMetrics' latency offset."""
 _HISTORY: Final = "10m"
 """This holds two scrapes of any target that instant queries always see, which look back five minutes."""
+_ALERTS: Final = frozenset({"ALERTS", "ALERTS_FOR_STATE"})
+"""Their job and instance say what an alert is about, and name no exporter."""
 _SERVICE_LABELS: Final = ("namespace", "service", "app")
 _KUBE_STATE_METRICS: Final = (
     (Matcher("__name__", "=~", "kube_node_info|kube_pod_info|kube_deployment_spec_replicas"),),
@@ -92,8 +94,9 @@ class Scrapes:
             return Freshness(doubts=["its query cannot be parsed as standard PromQL"])
         freshness = Freshness()
         for selector in self._selectors:
-            if ":" in selector.name:
-                freshness.doubts.append(f"{selector.name} is a recording rule")
+            if ":" in selector.name or selector.name in _ALERTS:
+                origin = "comes from alerting rules" if selector.name in _ALERTS else "is a recording rule"
+                freshness.doubts.append(f"{selector.name} {origin}")
                 continue
             try:
                 self._add(selector, freshness)
