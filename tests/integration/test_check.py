@@ -1,5 +1,6 @@
 """`stowplan check` against the real API server and a real Prometheus."""
 
+import json
 import shlex
 import signal
 import subprocess
@@ -17,7 +18,7 @@ from integration.kube_api import sure
 from stowplan_operator.api.call import Reply
 from stowplan_operator.api.client import ApiClient
 from stowplan_operator.api.connection import load_connection
-from stowplan_operator.scaling_tests.cluster import ChangeError
+from stowplan_operator.scaling_tests.cluster import MANAGER, ChangeError
 from stowplan_operator.scaling_tests.diagnosis import diagnose
 from stowplan_operator.scaling_tests.dry_run import check_changes
 from stowplan_operator.scaling_tests.ownership import MARK, Run
@@ -268,6 +269,14 @@ def test_an_object_of_others_survives_two_runs_and_its_owner_can_apply_it_again(
         apply_as_owner(config_map("owned", rate="3"))
 
 
+def test_an_unmarked_object_that_only_tests_have_written_can_be_applied_again(cluster, started):
+    low, high = config_map("of-an-older-release", rate="1"), config_map("of-an-older-release", rate="9")
+    done = cluster[0].kubectl("apply", "--server-side", f"--field-manager={MANAGER}", "-f", "-", stdin=json.dumps(high))
+    assert done.returncode == 0, done.stderr
+    for _ in range(2):
+        assert started({"apply": [low]}, {"apply": [high]}).clean_up() == {}
+
+
 def test_the_cleanup_puts_back_what_a_killed_run_has_deleted(cluster, started):
     item = config_map("lost")
     assert started({"delete": [item]}, apply=[item]).clean_up() == {}
@@ -305,7 +314,7 @@ def test_the_cleanup_outlasts_a_lost_answer_an_outage_and_a_failed_change(cluste
 
     monkeypatch.setattr(ApiClient, "call", unreliable)
     run = started({"apply": [item]}, patch=[config_map("absent"), config_map("absent-too")])
-    outage += [Reply(status=0), Reply(status=503)]
+    outage += [Reply(status=0), Reply(status=503), Reply(status=401)]
     assert ["not found" in error for error in run.clean_up()["changes"]] == [True, True]
     assert cluster[1].read(item).code == 404
 

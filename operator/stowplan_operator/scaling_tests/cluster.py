@@ -111,7 +111,8 @@ class Cluster:
 
     async def release(self, client: ApiClient, item: Object, managers: list[Object]) -> bool:
         """Replace managedFields that name the test. Return False if the object has changed since it was read."""
-        if all(entry.get("manager") != MANAGER for entry in entries(item["metadata"], "managedFields")):
+        # Without any manager, every later apply would conflict with "before-first-apply", even that of a test.
+        if not managers or all(entry.get("manager") != MANAGER for entry in entries(item["metadata"], "managedFields")):
             return True
         body = encode({"metadata": {"resourceVersion": item["metadata"]["resourceVersion"], "managedFields": managers}})
         reply = await self._call(client, Call("PATCH", await self.path(client, item), _WRITE, body, MERGE_PATCH))
