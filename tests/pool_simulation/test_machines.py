@@ -1,6 +1,7 @@
 """A pool in mode Scale follows what happens to its Machines, and leaves those of other clusters alone."""
 
 import os
+from collections import deque
 from dataclasses import replace
 
 import pytest
@@ -123,6 +124,19 @@ def test_no_machine_that_had_a_node_goes_while_all_nodes_are_absent(restarts, po
     world.run(18 * MINUTE)
     assert list(world.machines) == ["first-0", "first-1", "first-2"]
     assert world.report().stopped or "3 nodes vanished" in world.report().trouble.message
+
+
+@pytest.mark.parametrize("proof", ["a former node", "an earlier scan"])
+def test_a_target_that_had_a_node_here_stays_ours(proof):
+    world = full(1)
+    if proof == "a former node":
+        world.pool(mode="Recommend")
+        world.run(MINUTE)
+    else:
+        world.view.former_provider_ids = deque(maxlen=0)
+    lose(world, "first-0")
+    world.pool(mode="Scale")
+    assert world.run(MINUTE, world.scale_ups)
 
 
 @pytest.mark.parametrize("machines", [0, 1])

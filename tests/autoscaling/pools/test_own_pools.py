@@ -10,6 +10,8 @@ from stowplan_autoscaling.loading.schedulers.running import with_snapshot_data
 from stowplan_autoscaling.results import NodeRecord
 from stowplan_autoscaling.supply.loops import scale_down_drain
 from support.eks_dump import Dump, workload
+from support.kept_nodes import web
+from support.pooled_scenes import pooled
 from support.simulations import write
 
 TARGET = {"apiVersion": "cluster.x-k8s.io/v1beta2", "kind": "MachineDeployment", "namespace": "fleet", "name": "md-0"}
@@ -124,3 +126,10 @@ def test_a_deployment_of_a_paused_profile_keeps_its_nodes(tmp_path, paused, node
     api["spec"]["template"]["spec"]["schedulerName"] = "pack"
     objects = with_snapshot_data([dumped(own()), api], {"pausedSchedulers": paused})
     assert nodes_left(play(tmp_path, simulation(*objects))) == nodes
+
+
+@pytest.mark.parametrize(("skips", "nodes"), [(True, 3), (False, 1)])
+def test_a_simulation_s_pool_follows_its_setting_for_local_storage(tmp_path, skips, nodes):
+    pool = {"initial": 3, "autoscaling": QUICK | {"skipNodesWithLocalStorage": skips}}
+    scratch = web(volumes=[{"name": "tmp", "emptyDir": {}}])
+    assert nodes_left(play(tmp_path, pooled(scratch, pool=pool, duration="5m", engine="clusterAutoscaler"))) == nodes

@@ -96,8 +96,9 @@ def test_a_rename_in_another_mode_takes_no_spec_past_the_gate(rollout, seconds):
     assert run.trial.current["scoringStrategy"] == PACK["scoringStrategy"]
 
 
-def test_an_invalid_shadow_does_not_start_the_deleted_spec():
-    assert renamed({**BAD, "rollout": {**GATE, "mode": "Shadow"}}).strategies() == []
+@pytest.mark.parametrize("rollout", [{**GATE, "mode": "Shadow"}, {}])
+def test_an_invalid_shadow_or_ungated_profile_does_not_start_the_deleted_spec(rollout):
+    assert renamed({**BAD, "rollout": rollout}).strategies() == []
 
 
 def test_a_paused_spec_stays_paused_while_the_gate_runs():
