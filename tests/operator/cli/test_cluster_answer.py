@@ -6,7 +6,11 @@ import shlex
 
 import pytest
 from click.testing import CliRunner
+from msgspec.structs import replace
 
+from stowplan_autoscaling.experiment.comparison import read_comparison
+from stowplan_autoscaling.experiment.wording.answer import answer_of
+from stowplan_autoscaling.text.markdown import markdown
 from stowplan_operator.cli import cli
 from stowplan_operator.cli.options.repeating import repeated_options
 from stowplan_operator.cli.plan import INPUT_NAMES
@@ -20,6 +24,14 @@ def planned(folder, *arguments):
     return result.output, json.loads((folder / "comparison.json").read_text())
 
 
+def first_screen(folder, replay_over_bill):
+    """Return the unfolded part of the stored answer, as if the real cluster had cost less than its replay."""
+    report = read_comparison((folder / "comparison.json").read_bytes())
+    cost = next(total for total in report.backtest.totals if total.name == "cost")
+    backtest = replace(report.backtest, totals=(replace(cost, recorded=cost.predicted / replay_over_bill),))
+    return markdown(answer_of(replace(report, backtest=backtest))).split("<details>")[0]
+
+
 @pytest.mark.slow
 def test_a_replay_lists_the_real_nodes_and_names_none_that_it_launched(tmp_path, repository):
     text, report = planned(tmp_path, "--snapshot", repository / "examples/bookshop/generated.stowplan", "--details")
@@ -30,6 +42,8 @@ def test_a_replay_lists_the_real_nodes_and_names_none_that_it_launched(tmp_path,
     assert not re.search(r"default-\d", text)
     (current,) = report["candidates"]
     assert 0 < current["findings"][0]["cost"]["monthly"] < current["allocation"]["byNamespace"][-1]["monthly"]
+    assert "that of the replay" not in first_screen(tmp_path, replay_over_bill=1.03)
+    assert "The split of the money is that of the replay" in first_screen(tmp_path, replay_over_bill=1.2)
 
 
 @pytest.mark.slow

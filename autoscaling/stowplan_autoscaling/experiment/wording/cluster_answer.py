@@ -35,6 +35,7 @@ __all__ = ["Patches", "cluster_answer", "cluster_findings", "is_about_cluster"]
 _SAME_SHARE: Final = 0.02
 _SAME_COST: Final = 0.01
 """Two figures for the cost are the same if they differ by this share at most."""
+_FAR_OFF: Final = 0.05
 _LINES: Final = 40
 _BRIEFS: Final = 5
 _MONTH: Final = 730 * 3600
@@ -65,7 +66,7 @@ def cluster_answer(
     findings, broken = one_for_each_object(ordered), [found for found in ordered if is_urgent(found)]
     # While a workload is down, the money gets one line.
     is_brief = any(found.down_workload for found in broken) and not (details or report.only)
-    cost, other_cost, above_pools, _ = _cost_sentences(report)
+    cost, other_cost, above_pools, _, is_far_off = _cost_sentences(report)
     money_sentences = [cost, selection_sentence(report)]
     problems = _finding_blocks(
         report, findings, options, tune_options, patches or {}, is_whole=details or bool(report.only), is_brief=is_brief
@@ -91,7 +92,10 @@ def cluster_answer(
         body = [Paragraph(week_sentence(report), is_apart=True), money_table, why, *problems]
     checked, further = _checked(report)
     fullness = "" if report.only else _fullness(report)
-    further.append(other_cost)
+    if is_far_off and not is_brief:
+        checked.insert(0, other_cost)
+    else:
+        further.append(other_cost)
     if is_brief or (money_table.rows and _has_history(report)):
         # The split of the money says the same, or a workload that is down matters more.
         further.insert(0, fullness)
@@ -130,6 +134,8 @@ class _CostSentences(NamedTuple):
     above_pools: str = ""
     monthly: float = 0.0
     """The first amount of the headline."""
+    is_far_off: bool = False
+    """Whether the split of the money is so far from that amount that the first screen needs `assumption`."""
 
 
 def stated_cost(report: ComparisonReport) -> tuple[str, float]:
@@ -158,15 +164,18 @@ def _cost_sentences(report: ComparisonReport) -> _CostSentences:
         if abs(mean - recorded) > _SAME_COST * recorded:
             mean = recorded
             assumption = f"The split of the money is that of the replay, which costs {replayed} a month."
+    is_far_off = abs(monthly.median - mean) > _FAR_OFF * mean
     nodes, today = counted(len(report.nodes), "node"), report.snapshot_monthly
     if today is None or not _has_history(report) or abs(today - mean) < 1:
-        return _CostSentences(f"{start} {money(mean, report.currency)} a month, on {nodes}.", assumption, monthly=mean)
+        headline = f"{start} {money(mean, report.currency)} a month, on {nodes}."
+        return _CostSentences(headline, assumption, monthly=mean, is_far_off=is_far_off)
     side = "above" if today > mean else "below"
     return _CostSentences(
         f"{start} {money(mean, report.currency)} a month, on average over {seconds(report.duration)}.",
         assumption,
         f"The cluster now has {nodes}, at {money(today, report.currency)} a month, {side} its average",
         monthly=mean,
+        is_far_off=is_far_off,
     )
 
 
