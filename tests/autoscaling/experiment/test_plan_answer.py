@@ -8,7 +8,7 @@ from msgspec.structs import replace
 
 from autoscaling.cosim.scenes import deployment, scene, steps, visits
 from stowplan_autoscaling.experiment import plan_of, report_of
-from stowplan_autoscaling.experiment.comparison import Finding, Ruling
+from stowplan_autoscaling.experiment.comparison import Finding, ReplicaWait, Ruling, WaitEffect
 from stowplan_autoscaling.experiment.executors.executor import Silent
 from stowplan_autoscaling.experiment.executors.runner import InProcess, Runner
 from stowplan_autoscaling.experiment.judging.statistics import band, paired
@@ -205,6 +205,17 @@ def test_a_replay_that_is_far_off_is_said_in_the_headline(planned):
     total = replace(report.backtest.totals[0], error=-0.3)
     headline = answer_of(replace(report, backtest=replace(report.backtest, totals=(total,)))).filled[0]
     assert "Caution: the replay is far off the recording (replicaHours -30.0%)" in headline.text
+
+
+@pytest.mark.slow
+def test_a_clear_wait_leads_a_cost_that_stays_and_has_its_rows(planned):
+    report = planned(11)
+    before, after = (ReplicaWait(total=node, autoscaler=0, node=node, start=0) for node in (10, 90))
+    wait = WaitEffect(workloads=(WEB,), before=before, after=after, stage="node", is_clear=True)
+    today, changed = report.candidates
+    text = shown(replace(report, candidates=(today, replace(changed, wait=wait))))
+    assert text.startswith("No harm found. New replicas of shop/web would wait about 90 s")
+    assert "Of that, for a node" in text
 
 
 def stuck(workload, code="pods-pending"):

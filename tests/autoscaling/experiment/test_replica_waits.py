@@ -4,13 +4,14 @@ from types import SimpleNamespace
 
 import pytest
 
-from autoscaling.cosim.scenes import deployment, steps, visits
+from autoscaling.cosim.scenes import deployment, hpa, steps, visits
 from autoscaling.experiment.executors import InProcess
 from stowplan_autoscaling.experiment import compare, plan_of
 from stowplan_autoscaling.experiment.aggregation.waits import stated_wait
 from stowplan_autoscaling.experiment.judging.replica_waits import wait_effect
 from stowplan_autoscaling.experiment.measures.footprints import Footprint
-from stowplan_autoscaling.experiment.measures.scale_ups import ScaleUps
+from stowplan_autoscaling.experiment.measures.scale_ups import ScaleUps, read_scale_ups
+from stowplan_autoscaling.experiment.measuring import read_measures
 from stowplan_autoscaling.experiment.wording.answer import answer_of
 from stowplan_autoscaling.experiment.wording.waits import wait_rows, wait_sentence
 from stowplan_autoscaling.results.coverage import GapReport
@@ -43,7 +44,9 @@ def test_each_replica_waits_for_its_turn_under_a_slow_policy(tmp_path):
     assert wait.before.total == pytest.approx(1, abs=1)
     # The four replicas are ordered after 0, 1, 2 and 3 minutes. The metric may need two syncs to ask for all.
     assert 75 <= wait.after.autoscaler <= 90
-    assert "New replicas of shop/web would wait about" in markdown(answer_of(report))
+    screen, _, details = markdown(answer_of(report)).partition("<details>")
+    assert "New replicas of shop/web would wait about" in screen
+    assert "Mean seconds until a new replica is ready" in details
 
 
 @pytest.mark.parametrize("kind", ["Deployment", "StatefulSet"])
@@ -87,6 +90,23 @@ def test_the_pods_of_a_rollout_do_not_count(tmp_path):
     assert wait_of(compared(tmp_path, scene, deployment(replicas=4, image="web:2"))) is None
 
 
+def test_of_the_pods_that_a_sync_creates_only_those_that_the_metric_asked_for_count(tmp_path):
+    (tmp_path / "series").mkdir()
+    (tmp_path / "series/autoscalers.csv").write_text("autoscaler,seconds,current,proposed,desired\nshop/web,15,4,5,8\n")
+    header = "workload,created,waiting_controller,scheduled,ready,ended\n"
+    (tmp_path / "pods.csv").write_text(header + f"{WEB},15,0,15,20,\n" * 4)
+    assert read_scale_ups(str(tmp_path), {"shop/web": WEB}, (), 60) == {WEB: ScaleUps(pods=1, start=5)}
+
+
+@pytest.mark.slow
+def test_autoscaled_placeholders_do_not_count(tmp_path):
+    scene = rush()
+    scene["spec"]["duration"] = "1m"
+    compared(tmp_path, scene, SPARE, PLACEHOLDERS, hpa("spare"))
+    (measures,) = tmp_path.glob("out/runs/new/*/measures.json")
+    assert list(read_measures(str(measures.parent)).scale_ups) == [WEB]
+
+
 def test_keda_from_zero_waits_for_a_node_unless_a_replica_stays(tmp_path):
     def scaled(minimum):
         trigger = {"type": "redis", "metadata": {"listName": "work", "listLength": "500"}}
@@ -123,6 +143,7 @@ def runs(*means, stage="autoscaler", pods=10, replicas=5, of_api=10):
         pytest.param(runs(40), runs(61), True, id="just enough"),
         pytest.param(runs(5), runs(24), False, id="under 20 s"),
         pytest.param(runs(100), runs(149), False, id="under 1.5 times"),
+        pytest.param(runs(100, of_api=99), runs(140, pods=20, replicas=6, of_api=99), False, id="a similar mean"),
         pytest.param(runs(40, replicas=6), runs(80, pods=6), False, id="a similar sum"),
         pytest.param(runs(10, pods=2), runs(90, pods=2), False, id="two pods"),
         pytest.param(runs(10, 50), runs(60, 120), False, id="seeds that vary"),
@@ -146,6 +167,11 @@ def test_an_uncertain_gain_at_the_nodes_does_not_hide_a_clear_one_at_the_hpa():
 def test_replicas_that_already_run_are_no_chance_of_the_nodes(pods, is_clear):
     cold, warm = runs(90, stage="node"), runs(80, stage="node", pods=pods, replicas=6)
     assert wait_effect(warm, cold, {WEB}).is_clear is is_clear
+
+
+def test_a_changed_workload_is_not_lost_among_others_that_wait_long():
+    wait = wait_effect(runs(10, of_api=900), runs(90, of_api=900), {WEB})
+    assert (wait.workloads, wait.is_clear) == ((WEB,), True)
 
 
 def test_one_workload_is_named_only_if_it_has_most_of_the_difference():

@@ -80,6 +80,13 @@ def test_a_small_run_names_its_workloads_and_leaves_out_what_did_not_run(plan, t
 
 
 @pytest.mark.slow
+def test_a_small_run_states_no_wait_for_a_node(plan):
+    _, comparison = plan("--quick", f"--set=hpa/{WEB}:spec.behavior.scaleUp.stabilizationWindowSeconds=120")
+    assert not comparison["scope"]["isWholeCluster"]
+    assert comparison["candidates"][1]["wait"]["after"]["node"] is None
+
+
+@pytest.mark.slow
 def test_both_scopes_fail_a_cost_gate_and_the_whole_run_shows_the_small_one_first(plan):
     options = f"--set=deploy/{SERVICE}:replicas=4", "--max-cost-increase=1", "--no-report", "--seeds=1"
     _, small = plan("--quick", *options, code=3)
