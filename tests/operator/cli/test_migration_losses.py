@@ -6,6 +6,7 @@ from pathlib import Path
 import pytest
 import yaml
 
+from stowplan_autoscaling.experiment.checks.migration import _lost_protection
 from stowplan_autoscaling.loading.load import load_simulation
 from stowplan_autoscaling.loading.queries.migration import without_memory_request
 from support.commands import invoke
@@ -57,6 +58,21 @@ def test_daemon_sets_and_kube_system_need_no_memory_request():
     cluster.deployment("web", 2).daemons("agent")
     objects = load_simulation(without_requests(cluster).write(Path())).objects
     assert [found.name for found in without_memory_request(objects, objects)] == ["web"]
+
+
+def test_the_annotation_goes_on_the_running_pods_of_a_job_and_on_a_bare_pod():
+    kept = {"cluster-autoscaler.kubernetes.io/safe-to-evict": "false"}
+    cluster = node_group("aws").deployment("web", 2).bare_pod("notebook")
+    cluster.bare_pod(
+        "train-1", cluster.add(stored("Job", "train", {"template": template("train", restartPolicy="Never")}))
+    )
+    for pod in cluster.of("Pod"):
+        pod["metadata"]["annotations"] = kept
+    loaded = load_simulation(cluster.write(Path()))
+    (lost,) = _lost_protection(loaded, loaded)
+    template_part, pods_part = lost.fix.split(", and ")
+    assert template_part.endswith("to the pod template of Deployment shop/web")
+    assert pods_part == "with `kubectl annotate` to the running pods of Pod shop/notebook, Job shop/train"
 
 
 def with_groups(*names):

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+from collections import defaultdict
 from collections.abc import Iterator
 from dataclasses import replace
 from typing import TYPE_CHECKING, Final
@@ -36,6 +37,8 @@ if TYPE_CHECKING:
 
 _POOLS_PATH: Final = f"data/{POOLS_FILE}"
 _CLASSES_PATH: Final = f"data/{CLASSES_FILE}"
+_IN_TEMPLATE: Final = "to the pod template"
+_ON_PODS: Final = "with `kubectl annotate` to the running pods"
 
 
 def migration_gaps(before: LoadedSimulation, after: LoadedSimulation) -> Iterator[Gap]:
@@ -103,12 +106,16 @@ def _unclaimed_groups(before: LoadedSimulation, after: LoadedSimulation) -> list
 def _lost_protection(before: LoadedSimulation, after: LoadedSimulation) -> Iterator[StaticFinding]:
     """Yield a side effect if pods ask only the Cluster Autoscaler not to evict them."""
     names = []
+    by_place: defaultdict[str, list[str]] = defaultdict(list)
     for workload, pods in moved_workloads(before.objects, after.objects):
         annotations = at(pods[0].value, "metadata", "annotations") if pods else {}
         annotations = annotations | at(template_of(workload), "metadata", "annotations")
         if annotations.get(SAFE_TO_EVICT) == "false" and annotations.get(DO_NOT_DISRUPT, "false") == "false":
             names.append(workload_of(workload))
+            # A Job's template is immutable, and a bare pod has none.
+            by_place[_ON_PODS if workload.kind in {"Job", "Pod"} else _IN_TEMPLATE].append(names[-1])
     if names:
+        places = ", and ".join(f"{place} of {some_of(own, 10)}" for place, own in by_place.items())
         yield StaticFinding(
             candidate=after.candidate,
             check="eviction",
@@ -118,7 +125,7 @@ def _lost_protection(before: LoadedSimulation, after: LoadedSimulation) -> Itera
             message=f"ends the protection of {some_of(names)} from eviction",
             title=f"{some_of(names, 2)} would no longer be safe from eviction",
             why=('Karpenter ignores safe-to-evict: "false".',),
-            fix=f'add the annotation {DO_NOT_DISRUPT}: "true" to the pod template of {some_of(names, 10)}',
+            fix=f'add the annotation {DO_NOT_DISRUPT}: "true" {places}',
         )
 
 
