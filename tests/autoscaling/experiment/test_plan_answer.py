@@ -213,9 +213,11 @@ def test_a_clear_wait_leads_a_cost_that_stays_and_has_its_rows(planned):
     before, after = (ReplicaWait(total=node, autoscaler=0, node=node, start=0) for node in (10, 90))
     wait = WaitEffect(workloads=(WEB,), before=before, after=after, stage="node", is_clear=True)
     today, changed = report.candidates
-    text = shown(replace(report, candidates=(today, replace(changed, wait=wait))))
+    report = replace(report, candidates=(today, replace(changed, wait=wait)))
+    text = shown(report)
     assert text.startswith("No harm found. New replicas of shop/web would wait about 90 s")
     assert "Of that, for a node" in text
+    assert "Mean seconds until a new replica is ready" in markdown(answer_of(report, details=True))
 
 
 def stuck(workload, code="pods-pending"):
