@@ -24,6 +24,8 @@ from support.prometheus import serving
         (r"""a{b=~"x\\.y", c!='"'}""", [r'a{b=~"x\\.y",c!="\""}']),
         ("a - b offset 1h or vector(0)", ["a"]),
         ('{"a.b", "c.d"="e"}', ['{__name__="a.b","c.d"="e"}']),
+        ('{__name__="up", job="web"}', ['up{job="web"}']),
+        ('{__name__=~"up|ALERTS"}', ['{__name__=~"up|ALERTS"}']),
         ('a{b="1" or c="2"}', ['a{b="1"}', 'a{c="2"}']),
     ],
 )

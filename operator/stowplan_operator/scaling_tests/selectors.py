@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 import json
-from collections.abc import Collection, Mapping
+from collections.abc import Collection, Mapping, Sequence
 from dataclasses import dataclass
 from typing import Final
 
@@ -53,9 +53,17 @@ def selectors_of(query: str) -> list[Selector] | None:
     for node in nodes:
         if isinstance(node, VectorSelector) and not node.offset:
             for alternative in node.matchers.or_matchers or [[]]:
-                matchers = map(_matcher, [*node.matchers.matchers, *alternative])
-                selectors.append(Selector(node.name or "", tuple(matchers)))
+                matchers = list(map(_matcher, [*node.matchers.matchers, *alternative]))
+                selectors.append(_selector(node.name or "", matchers))
     return list(dict.fromkeys(selectors))
+
+
+def _selector(name: str, matchers: Sequence[Matcher]) -> Selector:
+    """Return the same selector for {__name__="up"} as for up."""
+    for matcher in matchers:
+        if (matcher.label, matcher.operator) == ("__name__", "=") and matcher.value.replace(":", "_").isidentifier():
+            return Selector(matcher.value, tuple(other for other in matchers if other is not matcher))
+    return Selector(name, tuple(matchers))
 
 
 def _matcher(parsed: promql_parser.Matcher) -> Matcher:
