@@ -84,6 +84,16 @@ def test_a_slower_start_is_harm_to_a_statefulset_whose_load_rises_early(tmp_path
     assert "notRunning.shop/web" in [harm.metric for harm in harms]
 
 
+@pytest.mark.slow
+def test_a_stated_wait_names_the_assumed_boot_time_although_the_change_needs_no_more_nodes(tmp_path):
+    scene = rush(behavior={"scaleUp": {"stabilizationWindowSeconds": 180}})
+    scene["spec"]["recording"] = {}
+    del scene["spec"]["provider"]["boot"]
+    report = compared(tmp_path, scene, autoscaler())
+    assert wait_of(report).is_clear
+    assert [note.is_decisive for note in report.notes if note.code == "boot-time"] == [True]
+
+
 def test_the_pods_of_a_rollout_do_not_count(tmp_path):
     scene = rush(nodes=3)
     scene["spec"]["demand"] = [visits(steps(("0s", 190)))]
@@ -169,8 +179,9 @@ def test_replicas_that_already_run_are_no_chance_of_the_nodes(pods, is_clear):
     assert wait_effect(warm, cold, {WEB}).is_clear is is_clear
 
 
-def test_a_changed_workload_is_not_lost_among_others_that_wait_long():
-    wait = wait_effect(runs(10, of_api=900), runs(90, of_api=900), {WEB})
+@pytest.mark.parametrize(("before", "after"), [(900, 900), (10, 90)])
+def test_a_changed_workload_is_not_lost_among_others(before, after):
+    wait = wait_effect(runs(10, of_api=before), runs(90, of_api=after), {WEB})
     assert (wait.workloads, wait.is_clear) == ((WEB,), True)
 
 
