@@ -76,6 +76,16 @@ def test_a_higher_minimum_is_no_harm_to_a_statefulset_whose_pods_start_one_by_on
 
 
 @pytest.mark.slow
+def test_a_lower_minimum_is_no_harm_to_a_statefulset_that_keeps_its_size(tmp_path):
+    slow_start = {"readinessProbe": {"tcpSocket": {"port": 80}, "initialDelaySeconds": 120}}
+    scene, lower = rush(nodes=3, kind="StatefulSet", container=slow_start), autoscaler(minReplicas=2)
+    scene["spec"]["duration"] = "15m"
+    scene["spec"]["demand"][0] = visits(steps(("0s", 190))) | {"target": scene["spec"]["demand"][0]["target"]}
+    lower["spec"]["scaleTargetRef"]["kind"] = "StatefulSet"
+    assert not compared(tmp_path, scene, lower).rulings_of("new", "harm")
+
+
+@pytest.mark.slow
 def test_a_slower_start_is_harm_to_a_statefulset_whose_load_rises_early(tmp_path):
     scene, slower = rush(nodes=3, kind="StatefulSet"), deployment(replicas=4) | {"kind": "StatefulSet"}
     scene["spec"]["duration"] = "15m"

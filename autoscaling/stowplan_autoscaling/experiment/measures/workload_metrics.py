@@ -113,14 +113,16 @@ def _throttling(report: RunReport, loaded: LoadedSimulation) -> Iterator[Entry]:
 
 
 def _ordered_sizes(loaded: LoadedSimulation) -> dict[str, int]:
-    """Return the minimum, or else the size, of each StatefulSet that creates a pod only after the last is ready."""
-    bounds = (bounds_of(kind, scaler.value) for kind in SCALER_GROUPS for scaler in loaded.of(kind))
-    minimums = {" ".join(bound.target): bound.least for bound in bounds}
-    return {
-        manifest.described: minimums.get(manifest.described, dig(manifest.value, "spec", "replicas") or 1)
+    """Return the size, within its autoscaler's bounds, of each StatefulSet that creates its pods one by one."""
+    sizes = {
+        manifest.described: dig(manifest.value, "spec", "replicas") or 1
         for manifest in loaded.of("StatefulSet")
         if dig(manifest.value, "spec", "podManagementPolicy") != "Parallel"
     }
+    for bounds in (bounds_of(kind, scaler.value) for kind in SCALER_GROUPS for scaler in loaded.of(kind)):
+        if (name := " ".join(bounds.target)) in sizes:
+            sizes[name] = bounds.of(sizes[name])
+    return sizes
 
 
 def _replicas(folder: Path, end: float, pods: Mapping[str, Pods], ordered: Mapping[str, int]) -> Iterator[Entry]:
