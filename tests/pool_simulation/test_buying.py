@@ -346,6 +346,7 @@ def test_a_workload_grows_further_while_a_new_node_has_its_startup_taint():
     assert world.scale_ups() == [1, 2]
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("taints", "spec"),
     [

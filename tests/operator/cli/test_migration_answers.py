@@ -57,6 +57,8 @@ def test_a_safe_move_buys_a_cheaper_type_and_names_its_files():
     assert "Only while pods and nodes are replaced" not in text
 
 
+@pytest.mark.slow
+@pytest.mark.every_case
 @pytest.mark.parametrize("command", [(), ("drill", "node")])
 @pytest.mark.usefixtures("no_drills_in_plan")
 def test_unknown_memory_is_not_evaluated(command):
@@ -65,6 +67,8 @@ def test_unknown_memory_is_not_evaluated(command):
     assert "Deployment shop/web request no memory" in text
 
 
+@pytest.mark.slow
+@pytest.mark.every_case
 @pytest.mark.parametrize("command", [(), ("drill", "node")])
 @pytest.mark.usefixtures("no_drills_in_plan")
 def test_lost_protection_is_a_caution_until_the_annotation_is_added(command):
@@ -75,6 +79,8 @@ def test_lost_protection_is_a_caution_until_the_annotation_is_added(command):
     assert answer(node_group("aws").deployment("web", 3, annotations=both), *command).startswith("No harm found")
 
 
+@pytest.mark.slow
+@pytest.mark.every_case
 @pytest.mark.parametrize(
     ("team", "headline"), [("web", "Caution"), ("ml", "Not evaluated: no NodePool takes CronJob shop/train")]
 )

@@ -79,6 +79,7 @@ def test_a_forbidden_kind_blocks_the_changes_whose_checks_read_it(tmp_path, forb
     assert text.startswith(f"Not evaluated: the snapshot lacks {forbidden}" if code else "No harm found")
 
 
+@pytest.mark.slow
 def test_a_memory_peak_of_another_day_leaves_the_check_of_the_peak_open(tmp_path):
     weeks = TwoWeeks().app("web", 0.2, memory=on_days([3, 10], 1000 * MIB, 100 * MIB), limits={"memory": "8Gi"})
     options = "--snapshot", weeks.write(tmp_path / "day.stowplan"), "--results", tmp_path / "out", "--no-report"
