@@ -59,7 +59,8 @@ def test_only_listed_files_fill_a_quota(write, fields, listed, files, is_full):
     assert [finding.check for finding in found] == ["admission"] * is_full
 
 
-def test_a_file_that_the_change_adds_to_the_list_fills_a_quota(write):
+@pytest.mark.parametrize("deletes_the_list", [False, True])
+def test_a_file_that_the_change_no_longer_leaves_out_fills_a_quota(write, deletes_the_list):
     inputs, results, _ = write([WEB, QUOTA], [WEB], [WEB])
     for side, web, listed in (("old", WEB, []), ("new", workload(replicas=3), ["api.yaml"])):
         Path(side).mkdir(exist_ok=True)
@@ -67,6 +68,8 @@ def test_a_file_that_the_change_adds_to_the_list_fills_a_quota(write):
             FLAT | {"web.yaml": web, "kustomization.yaml": {"resources": ["web.yaml", *listed]}}
         ).items():
             Path(side, name).write_text(yaml.safe_dump(value))
+    if deletes_the_list:
+        Path("new/kustomization.yaml").unlink()
     found = static_findings(*sides(inputs, results, Proposal(files=["new"], base=["old"])))
     assert [finding.check for finding in found] == ["admission"]
 

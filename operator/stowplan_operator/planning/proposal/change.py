@@ -307,10 +307,10 @@ class ProposedChange:
     def _applied_base(self) -> dict[str, list[Object]]:
         from .listed_files import listed_files
 
-        files, edited = self._old.files, {id(entry.pair.old): entry.pair.latest for entry in self._entries}
+        files, edited = self._old.files, {id(entry.pair.old): entry.pair.new for entry in self._entries}
         changed = [source for source, values in files.items() if not edited.keys().isdisjoint(map(id, values))]
         # The sync follows a kustomization as the change leaves it.
-        latest = {source: [edited.get(id(value), value) for value in values] for source, values in files.items()}
+        latest = {source: [new for old in olds if (new := edited.get(id(old), old))] for source, olds in files.items()}
         return {source: files[source] for source in listed_files(latest, changed)}
 
     @property
