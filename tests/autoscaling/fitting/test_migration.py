@@ -192,6 +192,13 @@ def test_no_rollout_of_the_change_begins_on_cordoned_nodes(tmp_path, kind, cpu, 
     assert start_of(tmp_path, cluster, protected(changed, "web").of(kind)) == ("drifted", pending)
 
 
+def test_a_manifest_without_the_mark_of_a_restart_begins_no_rollout(tmp_path):
+    cluster = protected(web(), "web")
+    (live,) = cluster.of("Deployment")
+    live["spec"]["template"]["metadata"]["annotations"]["kubectl.kubernetes.io/restartedAt"] = "2026-01-04T10:00:00Z"
+    assert start_of(tmp_path, cluster, protected(web(), "web").of("Deployment")) == ("drifted", 0)
+
+
 @pytest.mark.parametrize(("team", "is_drained"), [({}, True), ({"team": "web"}, False)])
 def test_each_old_node_that_a_protected_pod_could_keep_is_drained(tmp_path, team, is_drained):
     cluster = protected(node_group("aws", nodes=4).deployment("web", 2, nodeSelector=team), "web")

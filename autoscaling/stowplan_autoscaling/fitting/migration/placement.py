@@ -7,6 +7,7 @@ import re
 from collections import Counter, defaultdict
 from collections.abc import Iterable, Iterator, Mapping, Sequence
 from contextlib import suppress
+from dataclasses import replace
 from typing import NamedTuple
 
 from pydantic import ValidationError
@@ -14,7 +15,7 @@ from pydantic import ValidationError
 from stowplan_autoscaling.fitting.snapshot import Object, controller_key, dig, key_of
 from stowplan_autoscaling.inputs.decode import without_nulls
 from stowplan_autoscaling.inputs.keys import CONVERTED, REPLICATED, Key
-from stowplan_autoscaling.loading.changed_fields import changed_checksums, changed_fields
+from stowplan_autoscaling.loading.admission.applying import keeps_template
 from stowplan_autoscaling.loading.manifests import Manifest
 from stowplan_autoscaling.loading.owners import Owners, at, is_selected_by, put, template_in, template_of
 from stowplan_autoscaling.loading.pools.group_edits import OUTDATED
@@ -126,10 +127,10 @@ def rolling_out(edited: Sequence[Manifest], owners: Owners, objects: Sequence[Ob
     present = {key_of(value): value for value in objects}
     found = []
     for workload in edited:
-        if workload.value is not owners.objects[workload.described].value:
-            versions = present.get(key_of(workload.value)), workload.value
-            leaves = *changed_fields(*versions), *changed_checksums(*versions)
-            if any(leaf.keys[:2] == ("spec", "template") for leaf in leaves):
+        recorded = owners.objects[workload.described]
+        if workload.value is not recorded.value and workload.kind not in {"Job", "Pod"}:
+            live = replace(recorded, value=present.get(key_of(workload.value), recorded.value))
+            if template_of(live) and template_of(workload) and not keeps_template(live, workload):
                 found.append(workload)
     return found
 

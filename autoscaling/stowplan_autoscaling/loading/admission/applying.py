@@ -66,9 +66,12 @@ def _replaced(live: Manifest, change: Manifest, *, as_written: bool) -> Manifest
     result = replace(change, value=value, dumped=live.dumped)
     if not live.dumped or live.kind in {"Job", "Pod"} or not (template_of(live) and template_of(change)):
         return result
-    if _is_same(template_of(live), template_of(change)) and not _withheld_differs(live, change):
-        return with_template(result, template_of(live))
-    return restarted(result)
+    return with_template(result, template_of(live)) if keeps_template(live, change) else restarted(result)
+
+
+def keeps_template(live: Manifest, change: Manifest) -> bool:
+    """Return whether applying a manifest leaves a workload's pod template as it is. Both must have one."""
+    return _is_same(template_of(live), template_of(change)) and not _withheld_differs(live, change)
 
 
 def rolled_out(before: Manifest, after: Manifest) -> Manifest:
