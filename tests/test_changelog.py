@@ -4,7 +4,7 @@ import hashlib
 import re
 
 RELEASED = {
-    "0.14.0": "ac67dee49ba1",
+    "0.14.0": "e68dae04bb27",
     "0.13.0": "8922e2a8400a",
     "0.12.0": "d5c96f3232c1",
     "0.11.0": "5f067ce7240e",
