@@ -54,6 +54,7 @@ def test_the_next_step_routes_the_workloads_to_a_new_profile(tmp_path):
     assert "set schedulerName: pack in the pod templates of shop" in text.partition("Next:")[2]
 
 
+@pytest.mark.slow
 def test_more_load_gets_both_the_nodes_and_the_maximum_that_it_needs(tmp_path):
     cluster = Cluster(1).deployment("web", 4, cpu="1").hpa("web", 4, "700m", most=5)
     cluster.of("Node")[0]["metadata"]["labels"]["eks.amazonaws.com/nodegroup"] = "work"

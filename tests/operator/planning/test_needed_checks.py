@@ -188,6 +188,8 @@ def test_usage_is_missing_if_over_a_fifth_of_the_ready_pods_report_none(
     )
 
 
+@pytest.mark.slow
+@pytest.mark.every_case
 @pytest.mark.parametrize(("replicas", "is_cut"), [(2, True), (4, False)])
 def test_a_short_history_is_not_recorded_as_a_check_of_the_peak(tmp_path, replicas, is_cut):
     recording = TwoWeeks(days=3).app("web", 0.2, pods=3).write(tmp_path / "day.stowplan")

@@ -143,6 +143,7 @@ def test_a_peak_of_memory_counts_although_cpu_has_its_peak_at_another_time(at_pe
     assert harmed(at_peak(weeks, "deploy/web:memoryLimit=800Mi")) == {WEB}
 
 
+@pytest.mark.slow
 def test_one_autoscaled_workload_among_the_changed_ones_gets_a_run_with_late_pods(at_peak, monkeypatch):
     weeks = TwoWeeks().app("web", on_weekdays(1.0, 0.4), scaler={}).app("api", on_weekdays(0.4, 0.2))
     with_node_group(weeks)
@@ -152,6 +153,7 @@ def test_one_autoscaled_workload_among_the_changed_ones_gets_a_run_with_late_pod
     with_late_pods.assert_called_once()
 
 
+@pytest.mark.slow
 def test_the_target_of_a_container_without_requests_is_judged(at_peak):
     cpu = {"name": "cpu", "container": "app", "target": {"type": "AverageValue", "averageValue": "250m"}}
     scaler = {"metrics": [{"type": "ContainerResource", "containerResource": cpu}]}
@@ -166,6 +168,7 @@ def test_replicas_of_older_requests_do_not_block_a_maximum_that_serves_the_load(
     assert is_clean(at_peak(weeks, "hpa/web:max=6"))
 
 
+@pytest.mark.slow
 def test_a_lower_minimum_harms_at_a_sudden_rise_hours_before_the_peak(at_peak):
     def load(times):
         return on_weekdays(2.2, 0.1, hours=(9, 18))(times) + on_weekdays(0.2, 0.0, hours=(14, 16))(times)
@@ -181,12 +184,15 @@ def test_growth_must_fit_beside_the_peak_of_its_neighbours(at_peak, replicas, ha
     assert bool(found.summary.replayed) == bool(harms)
 
 
+@pytest.mark.slow
+@pytest.mark.every_case
 @pytest.mark.parametrize(("cores", "harms"), [(3, {WEB}), (8, set())])
 def test_a_quota_must_hold_the_peak_of_its_namespace(at_peak, cores, harms):
     weeks = with_quota(shop())
     assert harmed(at_peak(weeks, f"resourcequota/cpu:spec.hard.cpu={cores}")) == harms
 
 
+@pytest.mark.slow
 def test_a_steady_neighbour_does_not_hide_the_replicas_of_a_peak(at_peak):
     weeks = (
         TwoWeeks()
@@ -209,6 +215,8 @@ def test_a_single_peak_is_named_for_a_shared_setting(at_peak):
     assert [note.code for note in found.notes] == ["single-peak"]
 
 
+@pytest.mark.slow
+@pytest.mark.every_case
 @pytest.mark.parametrize(
     ("busy_days", "release_day", "is_suggested"),
     [(range(12), 12, False), ([0, 1, 2, 3, 4, 7, 8], 9, True), ([0, 1, 2, 3, 4, 7, 8, 11], 9, False)],
@@ -236,6 +244,8 @@ def test_only_a_cut_needs_the_two_weeks_that_could_not_be_read(at_peak, tmp_path
     assert (gap_codes(found), found.rulings, found.coverage["proposed"].not_run) == (gaps, [], "query-failed")
 
 
+@pytest.mark.slow
+@pytest.mark.every_case
 @pytest.mark.parametrize(("limit", "word"), [("4Gi", "Caution: busier days"), ("9Gi", "No harm found")])
 def test_a_cut_on_one_day_of_history_is_a_caution_that_fails_no_gate(tmp_path, limit, word):
     recording = limited(store=TwoWeeks(days=1)).write(tmp_path / "day.stowplan")
@@ -272,6 +282,8 @@ def until_thursday(before, after):
     return lambda times: np.where(times < MONDAY + 10 * DAY, before, after)
 
 
+@pytest.mark.slow
+@pytest.mark.every_case
 @pytest.mark.parametrize(
     ("pods", "scaler", "limit", "harms", "gaps"),
     [
@@ -288,6 +300,7 @@ def test_memory_from_before_a_scale_out_by_hand_proves_no_harm(at_peak, pods, sc
     assert (harmed(found), gap_codes(found)) == (harms, gaps)
 
 
+@pytest.mark.slow
 def test_a_weekly_peak_of_memory_is_harm_despite_daily_releases_and_says_how_long_it_lasts(at_peak):
     weeks = limited(on_weekdays(0.4, 0.2), on_days([2, 9], 1500 * MIB, 100 * MIB, hours=(1, 9)))
     found = at_peak(weeks.release("web", *range(MONDAY + DAY, END - DAY, DAY)), "deploy/web:memoryLimit=1Gi")
@@ -304,6 +317,8 @@ def test_the_gap_of_a_higher_peak_takes_the_place_of_that_of_the_window(at_peak)
     assert ("950Mi" in gap.reason, "600Mi" in milder.reason) == (True, True)
 
 
+@pytest.mark.slow
+@pytest.mark.every_case
 @pytest.mark.parametrize(("most", "harms"), [(3, {WEB}), (12, set())])
 def test_an_undecided_run_is_repeated_at_the_time_of_its_harm(at_peak, monkeypatch, most, harms):
     monkeypatch.setattr(PeakRunner, "had_room", lambda *_: False)
@@ -311,6 +326,8 @@ def test_an_undecided_run_is_repeated_at_the_time_of_its_harm(at_peak, monkeypat
     assert harmed(at_peak(weeks, f"hpa/web:max={most}", "hpa/night:max=400")) == harms
 
 
+@pytest.mark.slow
+@pytest.mark.every_case
 @pytest.mark.parametrize(("limit", "harms"), [("900m", set()), ("300m", {WEB})])
 def test_a_schedule_runs_on_the_clock_of_its_own_peak(at_peak, limit, harms):
     weeks = TwoWeeks().app("backup", on_weekdays(0.4, 0.1, hours=(2, 3)))
