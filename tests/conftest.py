@@ -16,7 +16,7 @@ from pathlib import Path
 from typing import TYPE_CHECKING
 
 import pytest
-from hypothesis import settings
+from hypothesis import HealthCheck, settings
 
 from stowplan_autoscaling.experiment import LocalExecutor
 from stowplan_autoscaling.experiment.executors.runner import InProcess
@@ -39,11 +39,9 @@ os.environ["STOWPLAN_CONFIG"] = os.devnull
 os.environ.setdefault("OPENBLAS_NUM_THREADS", "1")
 os.environ.setdefault("GOGC", "300")
 
-# Deadlines are off everywhere: a slow machine is no counter-example.
-settings.register_profile(
-    "ci", max_examples=sampled(100), derandomize=True, deadline=None, print_blob=True, database=None
-)
-settings.register_profile("dev", deadline=None, print_blob=True)
+# Deadlines and the check for slow strategies are off everywhere: a slow machine is no counter-example.
+settings.register_profile("dev", deadline=None, suppress_health_check=[HealthCheck.too_slow], print_blob=True)
+settings.register_profile("ci", settings.get_profile("dev"), max_examples=sampled(100), derandomize=True, database=None)
 settings.load_profile(os.environ.get("HYPOTHESIS_PROFILE") or "ci")
 
 
