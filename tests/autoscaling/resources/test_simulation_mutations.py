@@ -150,7 +150,7 @@ def test_the_simulation_is_good_before_it_is_mutated(folder: Path) -> None:
 
 
 @pytest.mark.slow
-@settings(max_examples=sampled(100), deadline=None, suppress_health_check=[HealthCheck.function_scoped_fixture])
+@settings(max_examples=sampled(100), suppress_health_check=[HealthCheck.too_slow, HealthCheck.function_scoped_fixture])
 @given(st.sampled_from(PLACES), VALUES)
 def test_a_wrong_value_anywhere_is_an_error_of_one_line(folder: Path, place: Place, value: Any) -> None:
     """Replaces one value."""
