@@ -3,10 +3,12 @@
 from __future__ import annotations
 
 import os
+import random
 from itertools import count
 
 import pytest
 
+from pool_simulation.fleet import Fleet, lose
 from pool_simulation.world import DELETE_MACHINE, World
 
 MODES = ["Kwok", "Scale"]
@@ -70,6 +72,43 @@ def test_random_faults_with_lagging_watches(mode, seed):
         world.fault, world.lag = lambda is_write: "", 0.0
 
     grow_and_shrink(world, mode, calm)
+
+
+def lose_all_nodes(sizes, fault):
+    """Let all nodes of the targets vanish under `fault`, and check that their Machines outlast two timeouts."""
+    world = Fleet(sizes, has_control_plane=True, timeout="2m")
+    old = world.live_machines()
+    world.fault = fault
+    lose(world, *old)
+    world.run(360)
+    world.fault = lambda is_write: ""
+    world.run(300)
+    assert old <= world.live_machines()
+    assert (len(world.live_machines()), world.pending()) == (2 * len(old), {})
+
+
+def at_request(number, fault, requests):
+    return lambda is_write: fault if next(requests) == number else ""
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize("fault", FAULTS)
+def test_one_fault_at_each_request_after_all_nodes_vanish_costs_no_machine(fault):
+    requests = count()
+    lose_all_nodes({"a": 2}, at_request(-1, fault, requests))
+    total = next(requests)
+    assert total > 50
+    for number in range(total):
+        lose_all_nodes({"a": 2}, at_request(number, fault, count()))
+
+
+@pytest.mark.parametrize("seed", range(SEEDS))
+def test_random_faults_after_all_nodes_of_three_targets_vanish_cost_no_machine(seed):
+    draw = random.Random(seed)
+    lose_all_nodes(
+        {"a": 1, "b": 1, "c": 1},
+        lambda is_write: draw.choice(FAULTS) if draw.random() < (0.3 if is_write else 0.01) else "",
+    )
 
 
 @pytest.mark.parametrize("ending", ["deleted", "paused", "recommend", "invalid"])

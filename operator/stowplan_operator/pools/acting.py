@@ -170,6 +170,7 @@ class Actor:
         pool.drains[decision.node] = Drain(self._client, node, decision, partial(_objection, engine, decision), now)
         failure = await self._try_mark(node, pool.name, Mark.DRAINING, now)
         if failure:
+            pool.failed_drains[decision.node] = now
             self._end_drain(engine, pool, decision.node, failure, now)
         else:
             self._tell(pool, SCALE_DOWN_STARTED, f"draining node {decision.node}; pods to evict: {len(decision.evict)}")
@@ -185,11 +186,13 @@ class Actor:
                         self._stalled.add(drain.node.metadata.uid)
                         self._end_drain(engine, pool, name, pool.stopped.message, now)
                     continue
+                if pool.stopped is not None or pool.provider is None:
+                    self._end_drain(engine, pool, name, "the pool has stopped", now)
+                    continue
+                if name not in known.empty | known.drained:
+                    self._end_drain(engine, pool, name, "the last scan failed", now)
+                    continue
                 try:
-                    if pool.stopped is not None or pool.provider is None:
-                        raise DrainFailedError("the pool has stopped")  # noqa: TRY301
-                    if name not in known.empty | known.drained:
-                        raise DrainFailedError("the set of pools has changed")  # noqa: TRY301
                     if _is_kept(self._view.nodes.get(name)):
                         raise DrainFailedError("it must not be disrupted")  # noqa: TRY301
                     if reason := engine.autoscaler.drains.why_profiles_keep(name):
@@ -197,6 +200,7 @@ class Actor:
                     if drain.node.metadata.uid not in own or await drain.step(pool.provider, now):
                         self._end_drain(engine, pool, name, "", now)
                 except DrainFailedError as error:
+                    pool.failed_drains[name] = now
                     self._end_drain(engine, pool, name, str(error), now)
 
     def _end_drain(self, engine: Engine, pool: RunningPool, name: str, failure: str, now: int) -> None:
@@ -204,7 +208,6 @@ class Actor:
         drain = pool.drains.pop(name)
         engine.autoscaler.deletion_ended(name, now, deleted=not failure)
         if failure:
-            pool.failed_drains[name] = now
             self._tell(pool, SCALE_DOWN_FAILED, f"node {name} stays: {failure}")
         else:
             self._released[drain.node.metadata.uid] = now

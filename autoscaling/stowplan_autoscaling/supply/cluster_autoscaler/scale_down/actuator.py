@@ -62,6 +62,10 @@ class Actuator:
         found = self._deletions.pop(name, None)
         return None if found is None else found[0]
 
+    def take_over(self, previous: Actuator) -> None:
+        """Continue the deletions that the actuator of an earlier engine has under way."""
+        self._deletions = previous._deletions
+
     # ---- starting ----------------------------------------------------------------------------
 
     def start(
