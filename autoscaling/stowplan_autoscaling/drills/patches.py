@@ -17,6 +17,7 @@ from stowplan_autoscaling.edits.folders import PATCHES_FOLDER, UNDO_FOLDER, repl
 from stowplan_autoscaling.edits.origins import Origins
 from stowplan_autoscaling.inputs.errors import InputError
 from stowplan_autoscaling.inputs.keys import Key
+from stowplan_autoscaling.loading.workloads.managers import release_of
 from stowplan_autoscaling.results.notes import note
 from stowplan_autoscaling.spec.merging import merged
 
@@ -46,7 +47,8 @@ def write_fixes(
     if edits or nodes:
         cluster = [manifest.ref for manifest in origins.objects.values()]
         comments = [_HEADER, *(f"Do this by hand: {text}" for text in by_hand)]
-        components = components_of(edits, cluster, comments, by_hand=by_hand, unpatched=unpatched)
+        objects = list(map(object_of, origins.objects.values()))
+        components = components_of(edits, cluster, comments, objects=objects, by_hand=by_hand, unpatched=unpatched)
         if nodes:
             listed = {"apiVersion": "v1", "kind": "List", "items": nodes}
             components.patches[NODES_FILE] = commented([NODES_NOTE], listed)
@@ -57,6 +59,9 @@ def write_fixes(
         return report.with_notes(unwritten, *report.note_details)
     if components is None:
         return report
+    for edit in edits:
+        if edit.old is not None and (release := release_of(edit.old)):
+            by_hand.append(f"make the edit of {edit.target} in the values of {release.described}")
     lines = tuple(map(_described, edits))
     written = WrittenFixes(
         candidate=candidate, folder=folder, undo=undo, edits=lines, by_hand=tuple(by_hand), outline=_outline(edits)

@@ -14,7 +14,7 @@ from stowplan_autoscaling.inputs.keys import Key
 from stowplan_autoscaling.loading.changed_fields import SCHEDULER
 from stowplan_autoscaling.loading.manifests import Manifest
 from stowplan_autoscaling.loading.pools.group_objects import is_group_object
-from stowplan_autoscaling.loading.workloads.managers import place_to_edit
+from stowplan_autoscaling.loading.workloads.managers import place_to_edit, release_of
 from stowplan_autoscaling.text.kubectl import with_context
 from stowplan_autoscaling.text.one_line import one_line
 from stowplan_scheduler.config.schema import API_VERSION, CONFIGURATION_KIND
@@ -24,8 +24,10 @@ from .groups.instructions import APPENDS, instructions_for
 from .groups.offers import offer_for
 from .groups.steps import SCRIPT_FILE, script_of
 from .patches import Patch, patches_of
+from .rollback import rollback_of
 from .targets import MARKS, exact_target, with_marks
-from .undo import RECORD_FILE, Prediction, is_restorable, record_of
+from .undo import RECORD_FILE, Prediction, record_of
+from .undo_patches import undo_patches
 
 KUSTOMIZATION: Final = "kustomization.yaml"
 HEADER: Final = b"# The next run replaces the files of this folder, unless you remove this line.\n"
@@ -38,8 +40,8 @@ _LONGEST_NAME: Final = 200
 _MOST_MERGED: Final = 500
 """Kustomize compares all pairs of objects after each merge patch (ApplySmPatch), but not after a JSON patch."""
 _UNDO: Final = (
-    "This component rolls the patches back. `stowplan plan --patch` of this folder, on a history from after the "
-    "change, tells whether it paid."
+    "This component rolls the patches back. Run `stowplan plan --patch` of this folder first. It tells whether the "
+    "undo would overwrite later edits and, on a history from after the change, whether the change paid."
 )
 
 
@@ -55,6 +57,7 @@ def components_of(
     cluster: Sequence[Key],
     comments: Sequence[str],
     *,
+    objects: Sequence[Object] = (),
     by_hand: Sequence[str] = (),
     unpatched: Sequence[str] = (),
     prediction: Prediction | None = None,
@@ -62,24 +65,27 @@ def components_of(
     """Return the files for edits of different objects.
 
     `by_hand` names the parts of the change that have no patch. `unpatched` are those of them that no file describes.
+    `objects` are the cluster's, whose autoscalers decide whether the undo may write replicas.
     """
     edits = [edit for edit in edits if edit.old != edit.new]
-    restorable, by_hand = [], list(by_hand)
     of_groups = offer_for([edit for edit in edits if is_group_object(edit.latest)]).edits
-    for edit in [*(edit for edit in edits if not is_group_object(edit.latest)), *of_groups]:
-        if is_restorable(edit):
-            restorable.append(edit)
-        else:
-            by_hand.append(f"{edit.target}, since a snapshot does not hold all that the change replaces")
-    inverse = [ObjectEdit("", edit.new, edit.old) for edit in reversed(restorable)]
-    undo = _component(inverse, cluster, [_UNDO, *(f"Roll back by hand: {text}" for text in by_hand)])
-    undo[RECORD_FILE] = record_of(restorable, undo, by_hand, prediction, cluster)
+    rollback = rollback_of([*(edit for edit in edits if not is_group_object(edit.latest)), *of_groups], objects)
+    by_hand = [*by_hand, *rollback.by_hand]
+    undo_comments = [_UNDO, *(f"Roll back by hand: {text}" for text in by_hand)]
+    undo = _component(rollback.inverse, cluster, undo_comments, is_undo=True)
+    undo[RECORD_FILE] = record_of(rollback.edits, undo, by_hand, prediction, cluster)
     return Components(_component(edits, cluster, comments, unpatched), undo)
 
 
 def _component(
-    edits: Sequence[ObjectEdit], cluster: Sequence[Key], comments: Sequence[str], unpatched: Sequence[str] = ()
+    edits: Sequence[ObjectEdit],
+    cluster: Sequence[Key],
+    comments: Sequence[str],
+    unpatched: Sequence[str] = (),
+    *,
+    is_undo: bool = False,
 ) -> dict[str, bytes]:
+    prefers_json = len(edits) > _MOST_MERGED
     namesakes = Counter((key.kind, key.name) for key in {*cluster, *(edit.target for edit in edits)})
     files: dict[str, bytes] = {}
     resources, patches, targets = [], [], []
@@ -90,6 +96,11 @@ def _component(
         if owner:
             reasons = [
                 f"Make this change through {owner}, because the owner of this object would undo a patch.",
+                *reasons,
+            ]
+        elif release := release_of(manifest.value):
+            reasons = [
+                f"Make this change in the values of {release.described}. A direct patch can make its upgrades fail.",
                 *reasons,
             ]
         for patch in own:
@@ -119,8 +130,10 @@ def _component(
             path = _file_name(manifest, files)
             files[path] = _command("apply", "-f", path) + commented(reasons, edit.new)
             resources.append(path)
+        elif is_undo and edit.new is not None:
+            add(manifest, undo_patches(edit.old, edit.new, prefers_json=prefers_json), reasons)
         else:
-            add(manifest, patches_of(edit.old, edit.new, prefers_json=len(edits) > _MOST_MERGED), reasons)
+            add(manifest, patches_of(edit.old, edit.new, prefers_json=prefers_json), reasons)
     component: dict[str, Any] = {
         "apiVersion": "kustomize.config.k8s.io/v1alpha1",
         "kind": "Component",

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterable, Iterator
+from collections.abc import Collection, Iterable, Iterator
 from typing import Annotated, Any, Final
 
 import msgspec
@@ -17,6 +17,10 @@ Step = str | int | dict[str, str]
 _LABELS: Final = ("name", "type", "topologyKey", "key")
 _SHARED_MAPS: Final = ("metadata", "annotations", "labels", "resources", "requests", "limits")
 """The entries of these are independent, so each is a field even where the whole mapping is added or removed."""
+UNDONE_BY_KEY: Final = (
+    *_SHARED_MAPS, "nodeSelector", "behavior", "scaleUp", "scaleDown", "advanced", "horizontalPodAutoscalerConfig",
+)  # fmt: skip
+"""An undo removes only its own keys of these mappings. Where they are left empty, they set nothing."""
 
 
 class FieldEdit(msgspec.Struct, frozen=True):
@@ -57,21 +61,23 @@ def label_of(item: Any) -> dict[str, str]:
     return next(({key: item[key]} for key in _LABELS if isinstance(at(item).get(key), str)), {})
 
 
-def fields_of(old: Any, new: Any, path: tuple[Step, ...] = ()) -> Iterator[FieldEdit]:
-    """Yield the fields in which two versions of an object differ."""
+def fields_of(
+    old: Any, new: Any, path: tuple[Step, ...] = (), shared: Collection[str] = _SHARED_MAPS
+) -> Iterator[FieldEdit]:
+    """Yield the fields in which two versions of an object differ. Each entry of a `shared` mapping is one."""
     if old == new:
         return
     given = [side for side in (old, new) if side is not None]
-    is_shared = bool(path) and path[-1] in _SHARED_MAPS
+    is_shared = bool(path) and isinstance(path[-1], str) and path[-1] in shared
     if all(isinstance(side, dict) for side in given) and (len(given) == 2 or is_shared):
         for key in at(old) | at(new):
-            yield from fields_of(at(old).get(key), at(new).get(key), (*path, key))
+            yield from fields_of(at(old).get(key), at(new).get(key), (*path, key), shared)
     elif (before := _by_label(old)) is not None and (after := _by_label(new)) is not None:
         for label in before | after:
-            yield from fields_of(before.get(label), after.get(label), (*path, dict([label])))
+            yield from fields_of(before.get(label), after.get(label), (*path, dict([label])), shared)
     elif isinstance(old, list) and isinstance(new, list) and len(old) == len(new) and all(map(at, old + new)):
         for index, (was, now) in enumerate(zip(old, new, strict=True)):
-            yield from fields_of(was, now, (*path, index))
+            yield from fields_of(was, now, (*path, index), shared)
     else:
         yield FieldEdit(path, old, new)
 

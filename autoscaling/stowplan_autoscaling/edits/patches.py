@@ -2,10 +2,10 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterator
+from collections.abc import Collection, Iterator
 from contextlib import suppress
 from difflib import SequenceMatcher
-from typing import Any, Literal, NamedTuple
+from typing import Any, Final, Literal, NamedTuple
 
 from stowplan_autoscaling.inputs.leaves import by_name
 from stowplan_autoscaling.inputs.shapes import Keep
@@ -16,6 +16,9 @@ from .edit import Object
 from .fields import fields_of, label_of, with_field
 from .merge_keys import is_custom, merge_keys
 
+_PARTLY_WITHHELD: Final = ("metadata", "annotations")
+"""The object may have more annotations than the snapshot shows."""
+
 
 class Patch(NamedTuple):
     """A patch. Its `form` is the --type of `kubectl patch`, or "delete"."""
@@ -24,7 +27,7 @@ class Patch(NamedTuple):
     body: Object | list[Object]
 
 
-class _NotMergeableError(Exception):
+class NotMergeableError(Exception):
     """A merge patch would overwrite redacted values, or mean different things to kubectl and Kustomize."""
 
 
@@ -33,22 +36,24 @@ def patches_of(old: Object, new: Object | None, *, prefers_json: bool = False) -
     if new is None:
         return [Patch("delete", _addressed(old, {"$patch": "delete"}))]
     if not prefers_json:
-        with suppress(_NotMergeableError):
-            return [_merging(old, new)]
+        with suppress(NotMergeableError):
+            return [merge_patch_of(old, new)]
     # A JSON patch can add the first known annotation only by replacing all of them.
     annotated = old
     for field in fields_of(old, new):
         if field.keys == field.path and field.keys[-2:-1] == ("annotations",):
             annotated = with_field(annotated, field.path, field.new)
             new = with_field(new, field.path, field.new)
-    patches = [] if annotated is old else [_merging(old, annotated)]
+    patches = [] if annotated is old else [merge_patch_of(old, annotated)]
     if operations := list(_operations(annotated, new, "")):
         patches.append(Patch("json", operations))
     return patches
 
 
-def _merging(old: Object, new: Object) -> Patch:
-    return Patch("merge" if is_custom(old) else "strategic", _addressed(old, _merge_patch(old, new, (), new)))
+def merge_patch_of(old: Object, new: Object, emptied: Collection[str] = _PARTLY_WITHHELD) -> Patch:
+    """Return a merge patch, which removes the `emptied` mappings key by key. Raises NotMergeableError."""
+    body = _merge_patch(old, new, (), new, emptied)
+    return Patch("merge" if is_custom(old) else "strategic", _addressed(old, body))
 
 
 def _addressed(value: Object, patch: Object) -> Object:
@@ -57,15 +62,14 @@ def _addressed(value: Object, patch: Object) -> Object:
     return {"apiVersion": value["apiVersion"], "kind": value["kind"], "metadata": metadata, **patch}
 
 
-def _merge_patch(old: Any, new: Any, keys: tuple[str, ...], whole: Object) -> Any:
+def _merge_patch(old: Any, new: Any, keys: tuple[str, ...], whole: Object, emptied: Collection[str]) -> Any:
     if keys == ("spec", "selector"):
-        raise _NotMergeableError
-    if new is None and isinstance(old, dict) and keys[-1] in {"metadata", "annotations"}:
-        # The object may have more annotations than the snapshot shows.
+        raise NotMergeableError
+    if new is None and isinstance(old, dict) and keys[-1] in emptied:
         new = {}
     if isinstance(old, dict) and isinstance(new, dict):
         changed = [name for name in old | new if old.get(name) != new.get(name)]
-        return {name: _merge_patch(old.get(name), new.get(name), (*keys, name), whole) for name in changed}
+        return {name: _merge_patch(old.get(name), new.get(name), (*keys, name), whole, emptied) for name in changed}
     if not isinstance(old, list) or not isinstance(new, list):
         return new
     merge_key = merge_keys(whole).get(keys[-1])
@@ -74,9 +78,9 @@ def _merge_patch(old: Any, new: Any, keys: tuple[str, ...], whole: Object) -> An
         return new
     was, now = by_name(old), by_name(new)
     if merge_key != "name" or was is None or now is None or list(was) != list(now):
-        raise _NotMergeableError
+        raise NotMergeableError
     # Kustomize moves the items of a patch to the front, so those before a changed one are named too.
-    items = [{"name": name, **_merge_patch(was[name], now[name], keys, whole)} for name in now]
+    items = [{"name": name, **_merge_patch(was[name], now[name], keys, whole, emptied)} for name in now]
     while items and len(items[-1]) == 1:
         items.pop()
     return items

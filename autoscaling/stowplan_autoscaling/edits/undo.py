@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from collections import Counter
-from collections.abc import Mapping, Sequence
+from collections.abc import Callable, Mapping, Sequence
 from hashlib import sha256
 from pathlib import Path
 from typing import Any, Final, Literal, NamedTuple
@@ -12,14 +12,15 @@ import msgspec
 
 from stowplan_autoscaling.inputs.errors import InputError
 from stowplan_autoscaling.inputs.keys import Key
-from stowplan_autoscaling.inputs.shapes import Keep
+from stowplan_autoscaling.inputs.leaves import Leaf
+from stowplan_autoscaling.inputs.shapes import WITHHELD, Keep
 from stowplan_autoscaling.loading.changed_fields import SCHEDULER, changed_fields, is_lower
 from stowplan_autoscaling.loading.owners import at
 from stowplan_autoscaling.loading.pools.group_objects import is_group_object, is_new_group
 from stowplan_autoscaling.loading.schema.kinds import kind_of
 from stowplan_autoscaling.loading.schema.showing import rule_at
 
-from .edit import Object, ObjectEdit
+from .edit import Identity, Object, ObjectEdit
 from .fields import FieldEdit, fields_of, with_field
 
 RECORD_FILE: Final = "edits.json"
@@ -35,7 +36,7 @@ class Prediction(msgspec.Struct, frozen=True, kw_only=True):
 
 
 class ObjectRecord(msgspec.Struct, frozen=True, kw_only=True, rename="camel"):
-    """The changed fields of one object. One that the change added has none."""
+    """The changed fields of one object. One that the change added has none, but its `manifest`."""
 
     api_version: str
     target: Key
@@ -45,6 +46,14 @@ class ObjectRecord(msgspec.Struct, frozen=True, kw_only=True, rename="camel"):
     """The name of the workload, if the object is its autoscaler."""
     has_namesakes: bool = False
     """Whether another namespace has an object of the same kind and name."""
+    manifest: Object | None = None
+    """An added object, as a snapshot would hold it. Records before version 0.16 lack it."""
+
+    @property
+    def identity(self) -> Identity:
+        """Return the identity of the object."""
+        kind, namespace, name = self.target
+        return Identity(self.api_version.rpartition("/")[0], kind, namespace or "default", name)
 
 
 class UndoRecord(msgspec.Struct, frozen=True, kw_only=True, rename="camel"):
@@ -73,14 +82,17 @@ def is_restorable(edit: ObjectEdit) -> bool:
     for field in fields_of(edit.old, edit.new):
         rule = rule_at(row.kept, field.keys)
         if callable(rule):
-            # A rule that redacts gives the same text for any value.
-            kept = rule(field.keys[-1], field.old)
-            is_kept = str(kept) == str(field.old) and kept != rule(field.keys[-1], "another=value")
-            if field.old is not None and not is_kept:
+            if field.old is not None and not is_kept_by(rule, field.keys[-1], field.old):
                 return False
         elif rule is not Keep.WHOLE and (field.old is not None or not isinstance(rule, dict)):
             return False
     return True
+
+
+def is_kept_by(rule: Callable[[str, Any], Any], key: str, value: Any) -> bool:
+    """Return whether a snapshot's rule stores a value. One that redacts gives the same text for any value."""
+    kept = rule(key, value)
+    return bool(str(kept) == str(value) and kept != rule(key, "another=value"))
 
 
 def record_of(
@@ -100,10 +112,17 @@ def record_of(
             fields=_shown_fields(edit),
             scales=str(at(edit.latest, "spec", "scaleTargetRef").get("name") or ""),
             has_namesakes=namesakes[edit.target.kind, edit.target.name] > 1,
+            manifest=_added_manifest(edit),
         )
         for edit in edits
     )
     return UndoRecord(digest=_digest(files), prediction=prediction, by_hand=tuple(by_hand), objects=objects).encoded()
+
+
+def _added_manifest(edit: ObjectEdit) -> Object | None:
+    if edit.old is not None:
+        return None
+    return {name: part for name, part in edit.latest.items() if name not in {WITHHELD, "status"}}
 
 
 def _shown_fields(edit: ObjectEdit) -> tuple[FieldEdit, ...]:
@@ -178,11 +197,18 @@ def _has(live: Object, field: FieldEdit, value: Any) -> bool:
         expected = with_field(live, field.path, value)
     except LookupError:
         return False
-    for leaf in changed_fields(expected, live):
-        is_default = leaf.old is None and isinstance(value, dict) and "behavior" in leaf.keys
-        if not is_default and (is_lower(leaf.old, leaf.new) or is_lower(leaf.new, leaf.old)):
-            return False
-    return True
+    return not any(map(_differs, changed_fields(expected, live)))
+
+
+def edits_since(manifest: Object, live: Object) -> list[Leaf]:
+    """Return the fields of an added object's manifest that have other values now. Later fields do not count."""
+    written = [leaf for leaf in changed_fields(manifest, live) if leaf.old is not None]
+    # The API server may omit a false or a zero.
+    return [leaf for leaf in written if _differs(leaf) and (leaf.old or leaf.new is not None)]
+
+
+def _differs(leaf: Leaf) -> bool:
+    return is_lower(leaf.old, leaf.new) or is_lower(leaf.new, leaf.old)
 
 
 def _group(field: FieldEdit) -> list[object]:

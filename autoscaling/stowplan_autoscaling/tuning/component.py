@@ -5,6 +5,7 @@ from __future__ import annotations
 from collections import defaultdict
 from collections.abc import Iterator, Sequence
 
+from stowplan_autoscaling.edits.candidate import object_of
 from stowplan_autoscaling.edits.component import Components, commented, components_of, manifest_of
 from stowplan_autoscaling.edits.edit import Object, ObjectEdit
 from stowplan_autoscaling.edits.fields import combined
@@ -13,9 +14,9 @@ from stowplan_autoscaling.edits.targets import target_of
 from stowplan_autoscaling.edits.undo import Prediction
 from stowplan_autoscaling.inputs.formats.yaml_writer import dumped
 from stowplan_autoscaling.loading.manifests import Manifest
+from stowplan_autoscaling.loading.workloads.managers import Release, release_of
 
 from .changes import Change
-from .releases import Release, release_of
 from .result import ChangeReport, TuningReport
 from .wording import BY_HAND, COVERAGE, ELSEWHERE, notes
 
@@ -40,7 +41,10 @@ def component_of(
         for item in items
     ]
     cluster = [manifest.ref for manifest in objects]
-    components = components_of(edits, cluster, header, by_hand=by_hand, unpatched=by_hand, prediction=prediction)
+    components = components_of(
+        edits, cluster, header, objects=list(map(object_of, objects)), by_hand=by_hand, unpatched=by_hand,
+        prediction=prediction,
+    )  # fmt: skip
     components.patches.update(_post_renderers(edits))
     return components
 

@@ -18,12 +18,12 @@ from stowplan_autoscaling.edits.repository.rendering import shown_path
 from stowplan_autoscaling.edits.repository.values import AdvisedValue, Merge
 from stowplan_autoscaling.experiment.amounts import counted, money
 from stowplan_autoscaling.inputs.keys import Key
+from stowplan_autoscaling.loading.workloads.managers import Release
 from stowplan_autoscaling.spec.errors import some_of
 from stowplan_autoscaling.text.blocks import Answer, Block, Cell, Column, Listing, Paragraph, Table
 from stowplan_autoscaling.text.clauses import sentence
 
 from .answer import CONTAINER, about_cost, remarks_of, repairs_of
-from .releases import Release
 from .result import ContainerAdvice, TuningReport
 from .rules import CPU, MEMORY
 from .settings import quantity

@@ -75,7 +75,10 @@ def test_the_undo_has_only_the_changed_fields_and_outlives_a_plan_of_what_is_app
         ("cpu", "1", "2"),
         ("team", None, "web"),
     ]
-    assert yaml.safe_load((UNDO / "namespace_default.yaml").read_text())["metadata"]["labels"] == {"team": None}
+    assert yaml.safe_load((UNDO / "namespace_default.yaml").read_text())[-1] == {
+        "op": "remove",
+        "path": "/metadata/labels/team",
+    }
 
     write([workload(cpu="2", replicas=2), {**namespace, **new[1]}], [], new)
     assert plan(inputs, results, proposal, seeds=1).review.unapplied_edits == 0

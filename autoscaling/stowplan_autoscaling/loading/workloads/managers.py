@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import re
 from collections.abc import Iterator, Mapping
 from typing import Any, Final, NamedTuple
 
@@ -24,6 +25,24 @@ class Manager(NamedTuple):
     kind: str
     namespace: str
     name: str
+
+
+class Release(NamedTuple):
+    """A Helm release. With `is_flux`, the names are those of Flux's HelmRelease."""
+
+    namespace: str
+    name: str
+    is_flux: bool = False
+
+    @property
+    def described(self) -> str:
+        """Its kind and name."""
+        return f"{'HelmRelease' if self.is_flux else 'Helm release'} {self.namespace}/{self.name}"
+
+    @property
+    def file(self) -> str:
+        """The name of the file with its post-renderer."""
+        return re.sub(r"[^a-z0-9.-]+", "_", f"postrenderer {self.namespace[:63]} {self.name[:63]}.yaml".lower())
 
 
 def managers_of(value: Mapping[str, Any]) -> Iterator[Manager]:
@@ -50,6 +69,15 @@ def managers_of(value: Mapping[str, Any]) -> Iterator[Manager]:
         # An Application outside Argo CD's own namespace is tracked as namespace_name.
         its_namespace, _, name = str(application).rpartition("_")
         yield Manager(*APPLICATION, its_namespace, name)
+
+
+def release_of(value: Mapping[str, Any]) -> Release | None:
+    """Return the release that an object's labels or annotations name, if any."""
+    for manager in managers_of(value):
+        kind = manager.group, manager.kind
+        if kind in {HELM_RELEASE, HELM}:
+            return Release(manager.namespace, manager.name, is_flux=kind == HELM_RELEASE)
+    return None
 
 
 def reconciler_of(value: Mapping[str, Any]) -> str:

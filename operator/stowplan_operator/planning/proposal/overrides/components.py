@@ -23,7 +23,7 @@ def component_of(edits: Iterable[EditedObject], cluster: Sequence[Object]) -> Co
         return put(manifest, ("metadata", "ownerReferences"), references) if references else manifest
 
     pairs = [ObjectEdit("", with_owners(edit.patched), with_owners(edit.new)) for edit in assigned]
-    return components_of(pairs, list(map(written_key, cluster)), list(options))
+    return components_of(pairs, list(map(written_key, cluster)), list(options), objects=cluster)
 
 
 def write_components(results: str, components: Mapping[str, Components], inputs: Sequence[str]) -> None:

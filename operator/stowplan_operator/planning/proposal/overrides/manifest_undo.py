@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Mapping, Sequence
+from copy import deepcopy
 from pathlib import Path
 from typing import TYPE_CHECKING, Final
 
@@ -14,6 +15,7 @@ from stowplan_autoscaling.edits.fields import FieldEdit, fields_of, with_field
 from stowplan_autoscaling.edits.folders import MANIFEST_UNDO_FOLDER, is_replaceable, replace_files
 from stowplan_autoscaling.edits.undo import RECORD_FILE, UndoRecord
 from stowplan_autoscaling.inputs import config_maps
+from stowplan_autoscaling.inputs.decode import without_nulls
 from stowplan_autoscaling.inputs.shapes import WITHHELD
 from stowplan_autoscaling.loading.changed_fields import SCHEDULER, changed_checksums, changed_fields, is_lower
 from stowplan_autoscaling.loading.owners import at, put
@@ -26,6 +28,7 @@ from stowplan_autoscaling.spec.errors import some_of
 from stowplan_autoscaling.text.one_line import one_line
 from stowplan_operator.planning.predictions import prediction_of
 from stowplan_operator.planning.proposal.scheduler_documents import documents_in, is_scheduler_document
+from stowplan_operator.snapshot.redaction import redact
 from stowplan_scheduler.defaulting import DEFAULT_SCHEDULER_NAME
 from stowplan_scheduler.framework.handle import PluginFactory
 
@@ -35,6 +38,8 @@ if TYPE_CHECKING:
 
 _HOLDS_DATA: Final = ("Namespace", "PersistentVolumeClaim", "PersistentVolume")
 _OWN_METADATA: Final = ("name", "namespace", "labels", "annotations", "ownerReferences")
+_RESTARTED_AT: Final = "kubectl.kubernetes.io/restartedAt"
+"""`kubectl apply` keeps this annotation, although a manifest lacks it."""
 
 
 class ManifestUndo:
@@ -52,6 +57,8 @@ class ManifestUndo:
         self._snapshot = snapshot_data(cluster)
         self.edits: list[ObjectEdit] = []
         self.by_hand: list[str] = []
+        self._kept: list[Object] = []
+        """The objects that the change adds, and that the undo does not delete."""
         for edit in edits:
             if is_scheduler_document(edit.latest):
                 self._take_scheduler(edit)
@@ -75,21 +82,23 @@ class ManifestUndo:
         has_more = is_tried or change.load_factors or change.patches or change.group_edits
         prediction = None if has_more else prediction_of(report, change.name)
         keys = list(map(written_key, self._cluster))
-        files = components_of(self.edits, keys, (), by_hand=self.by_hand, prediction=prediction).undo
+        objects = [*self._cluster, *self._kept]
+        files = components_of(self.edits, keys, (), objects=objects, by_hand=self.by_hand, prediction=prediction).undo
         replace_files(folder, _with_pointed(files, change) if change.scheduler_for else files)
         return str(folder)
 
     def _take_changed(self, live: Object, applied: Object) -> None:
         """Keep the fields that the manifest changes, and not the defaults that it leaves out."""
-        old = new = _as_manifest(live)
-        for field in fields_of(old, _as_manifest(applied)):
-            if not changed_fields(old, with_field(old, field.path, field.new)):
-                continue
-            if _adds_pods(field) and any(_deletes_claims(value, "whenScaled") for value in (live, applied)):
+        old = _as_manifest(live)
+        # Starting from the manifest keeps its order of items, on which the indexes of a JSON patch depend.
+        new = _as_manifest(applied)
+        for field in fields_of(old, new):
+            if field.keys[-1] == _RESTARTED_AT or not changed_fields(old, with_field(old, field.path, field.new)):
+                new = with_field(new, field.path, field.old)
+            elif _adds_pods(field) and any(_deletes_claims(value, "whenScaled") for value in (live, applied)):
                 self.by_hand.append(f"{field.name} of {written_key(live)}, since removing its pods would delete data")
-            else:
-                new = with_field(new, field.path, field.new)
-        if new != old:
+                new = with_field(new, field.path, field.old)
+        if any(fields_of(old, new)):
             self.edits.append(ObjectEdit("", old, new))
         if hidden := [leaf.path for leaf in changed_checksums(live, applied)]:
             self.by_hand.append(f"{some_of(hidden)} of {written_key(live)}, which a snapshot does not hold")
@@ -101,8 +110,9 @@ class ManifestUndo:
         elif value["kind"] in _HOLDS_DATA or _deletes_claims(value, "whenDeleted"):
             self.by_hand.append(f"{edit.target}, since deleting it would delete data")
         else:
-            self.edits.append(ObjectEdit("", None, value))
+            self.edits.append(ObjectEdit("", None, redact(deepcopy(value))))
             return
+        self._kept.append(value)
         if value["kind"] == "Namespace" and (label := profile_label(value)):
             bare = {"apiVersion": "v1", "kind": "Namespace", "metadata": {"name": edit.target.name, "labels": {}}}
             self.edits.append(ObjectEdit("", bare, put(bare, ("metadata", "labels", PROFILE_LABEL), label)))
@@ -150,10 +160,8 @@ def _scheduler(name: str, profile: Object) -> Object:
 
 
 def _as_manifest(value: Object) -> Object:
-    manifest = {name: part for name, part in value.items() if name not in {WITHHELD, "status"}}
+    manifest: Object = without_nulls({name: part for name, part in value.items() if name not in {WITHHELD, "status"}})
     manifest["metadata"] = {name: part for name, part in at(value, "metadata").items() if name in _OWN_METADATA}
-    # Without this mapping, the patch that removes the first label would remove all later ones too.
-    manifest["metadata"].setdefault("labels", {})
     return manifest
 
 
