@@ -7,9 +7,13 @@ from typing import Final
 
 import msgspec
 
+from stowplan_autoscaling.spec.gaps import new_gap
+from stowplan_autoscaling.spec.recording import Gap
+
 from .report import ReportPart
 
 UNDO_FILE: Final = "data/undo.json"
+CONFLICT_GAP: Final = "undo-conflicts"
 
 
 class UndoReport(ReportPart, frozen=True, kw_only=True):
@@ -27,6 +31,16 @@ class UndoReport(ReportPart, frozen=True, kw_only=True):
     predicted_saving: float | None = None
     predicted_cost: float | None = None
     currency: str = ""
+    deletions: tuple[str, ...] = ()
+    """A line for each object that the candidate deletes."""
+    conflicts: tuple[str, ...] = ()
+    """A line for each place where the undo's files would fail, or change more than the candidate does."""
+
+    @property
+    def gaps(self) -> list[Gap]:
+        """Return the gap that keeps the rollback from passing if the undo's files conflict with the cluster."""
+        reason = "the undo's files would fail, or change more than was simulated"
+        return [new_gap(CONFLICT_GAP, reason)] if self.conflicts else []
 
 
 def read_undo(source: str) -> UndoReport | None:

@@ -115,6 +115,12 @@ GAP_CODES: Final[Mapping[str, GapCode]] = {
         part="change",
         bears_on="Always",
     ),
+    "undo-conflicts": GapCode(
+        "The files of an [undo](../undo.md#plan-the-undo-first) would fail, or change more than was simulated",
+        remedy="edit by hand only the fields that you still want restored",
+        part="change",
+        bears_on="Always",
+    ),
     "rollout-not-simulated": GapCode(
         "The change resizes a workload whose [rollouts](workloads.md#argo-rollouts-and-helm-hooks) need more room "
         "than a run gives them",

@@ -258,7 +258,11 @@ class ProposedChange:
     @property
     def gaps(self) -> list[Gap]:
         """Return the gaps of the changes that no run applies. The loader finds those of the others."""
-        return gaps_of(entry for entry in self._entries if not entry.is_simulated)
+        return [*self._undo_gaps, *gaps_of(entry for entry in self._entries if not entry.is_simulated)]
+
+    @property
+    def _undo_gaps(self) -> list[Gap]:
+        return self.undone.gaps if self.undone else []
 
     def unread_kinds(self) -> list[Gap]:
         """Return a gap for each kind that the checks of the change read, and that could not be listed."""
@@ -446,7 +450,7 @@ class ProposedChange:
         else:
             self._entries = entries_in_cluster(edits, cluster)
             # A run applies all of these objects, so its loader finds the gaps.
-            gaps = []
+            gaps = self._undo_gaps
         return replace(
             change,
             files=moved_to_copies(change.files, cluster),

@@ -146,11 +146,12 @@ class Editor:
             )
         for live in selected:
             try:
-                self._patch_object(live, patch)
+                self.patch_object(live, patch)
             except FieldError as error:
                 raise InputError.of(patch.source, str(written_key(live)), error) from None
 
-    def _patch_object(self, live: Object, patch: ObjectPatch) -> None:
+    def patch_object(self, live: Object, patch: ObjectPatch) -> None:
+        """Apply a patch to one of the cluster's objects. Raises FieldError."""
         edit = self._open(live, patch.source)
         if edit.new is edit.old:
             edit.old = edit.new = edit.withheld.with_written_flags(edit.old)

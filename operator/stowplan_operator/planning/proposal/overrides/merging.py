@@ -104,7 +104,9 @@ def _operate(holder: Any, verb: str, steps: Sequence[str], new: Any) -> bool:
     if len(steps) > 1:
         return _operate(holder[place], verb, steps[1:], new)
     if verb == "test":
-        return bool(holder[place] == new)
+        # The API server and Kustomize take an absent field for null.
+        found = holder.get(place) if isinstance(holder, dict) else holder[place]
+        return bool(found == new)
     if verb == "remove":
         del holder[place]
     elif verb == "add" and isinstance(holder, list):

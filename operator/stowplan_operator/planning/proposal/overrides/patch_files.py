@@ -59,9 +59,7 @@ def read_patches(paths: Sequence[str], texts: Mapping[str, str] | None = None) -
         components = [file for file in files if file.name in _KUSTOMIZATIONS]
         own = [file for file in components if Path(path) in (file, file.parent)]
         if own:
-            source = str(own[0])
-            component = at(next(iter(_documents(contents_of(source), source)), None))
-            _read_component(component, source, own[0].parent, found)
+            read_component_file(own[0], found)
         elif components:
             raise InputError(path, "", "", f"name one of the components in it, such as {components[0].parent}")
         else:
@@ -70,6 +68,13 @@ def read_patches(paths: Sequence[str], texts: Mapping[str, str] | None = None) -
     if paths and not found.patches and not found.resources:
         raise InputError(", ".join(paths), "", "", "; ".join(["holds no patch", *found.warnings]))
     return found
+
+
+def read_component_file(file: Path, found: PatchFiles) -> None:
+    """Add the patches and resources that a kustomization lists. Raises InputError."""
+    source = str(file)
+    component = at(next(iter(_documents(contents_of(source), source)), None))
+    _read_component(component, source, file.parent, found)
 
 
 def _named_by(body: Any, source: str) -> Reference:

@@ -1,0 +1,79 @@
+"""Apply the files of an undo in memory, and find where they do more than the rollback that was simulated."""
+
+from __future__ import annotations
+
+from collections.abc import Iterator, Mapping, Sequence
+
+from stowplan_autoscaling.edits.edit import Identity, Object, written_key
+from stowplan_autoscaling.edits.fields import UNDONE_BY_KEY, fields_of, shown_field, with_field
+from stowplan_autoscaling.edits.undo import UndoRecord
+from stowplan_autoscaling.inputs.errors import FieldError
+from stowplan_autoscaling.loading.changed_fields import changed_fields
+from stowplan_autoscaling.loading.owners import at, put
+from stowplan_operator.planning.proposal.server_fields import with_server_fields
+
+from .editing import EditedObject, Editor
+from .lookup import Lookup, Reference
+from .merging import DIRECTIVE
+from .patch_files import ObjectPatch
+
+
+def conflicts_of(
+    patches: Sequence[ObjectPatch], record: UndoRecord, simulated: Mapping[Identity, EditedObject], lookup: Lookup
+) -> Iterator[str]:
+    """Yield a line for each patch that would fail, and for each field or object that only the patches would change."""
+    editor = Editor(lookup, [])
+    for patch in patches:
+        live = _recorded_target(patch, record, lookup)
+        if live is None:
+            continue
+        if at(patch.body).get(DIRECTIVE) == "delete":
+            edit = simulated.get(Identity.of(live))
+            if edit is None or not edit.is_deleted:
+                yield f"{written_key(live)} would be deleted"
+            continue
+        try:
+            editor.patch_object(live, patch)
+        except FieldError as error:
+            yield f"{written_key(live)}: its patch would fail at {error.field or 'a field that has changed'}"
+    for identity, edit in editor.edited.items():
+        rollback = simulated[identity].new if identity in simulated else edit.old
+        yield from _unsimulated(edit.old, edit.new, rollback)
+
+
+def _recorded_target(patch: ObjectPatch, record: UndoRecord, lookup: Lookup) -> Object | None:
+    """Return the cluster's object that a patch is for, or None if it is gone or the record lacks it.
+
+    The record has the flags of the Cluster Autoscaler, and not the Deployment whose patch appends them.
+    """
+    target = patch.target
+    assert isinstance(target, Reference)
+    for entry in record.objects:
+        is_named = (entry.target.kind, entry.target.name) == (target.kind, target.name)
+        if is_named and entry.target.namespace == _namespace_of(target):
+            return next((live for live in lookup.objects if Identity.of(live) == entry.identity), None)
+    return None
+
+
+def _namespace_of(target: Reference) -> str:
+    """Return the namespace of a component's target, which may name `default` beside it."""
+    return max(target.namespaces, key=lambda namespace: namespace != "default", default="")
+
+
+def _unsimulated(live: Object, patched: Object, simulated: Object) -> Iterator[str]:
+    live, patched, simulated = (_as_served(live, version) for version in (live, patched, simulated))
+    for field in fields_of(live, patched, shared=UNDONE_BY_KEY):
+        try:
+            is_simulated = not changed_fields(simulated, with_field(simulated, field.path, field.new))
+        except LookupError:
+            is_simulated = False
+        if not is_simulated:
+            effect = "be removed" if field.new is None else f"become {shown_field(field.new)}"
+            yield f"{written_key(live)}: {field.name} would {effect}"
+
+
+def _as_served(live: Object, version: Object) -> Object:
+    """Return a version of an object with the API server's defaults, since removing those loses nothing."""
+    if "behavior" in at(live, "spec"):
+        version = put(version, ("spec", "behavior"), at(version, "spec", "behavior"))
+    return with_server_fields(live, version)
