@@ -13,6 +13,7 @@ from stowplan_autoscaling.inputs.keys import Key
 from stowplan_autoscaling.inputs.leaves import HIDDEN
 from stowplan_autoscaling.loading.owners import owner_of
 from stowplan_autoscaling.loading.schema.showing import shown_value
+from stowplan_autoscaling.loading.workloads.managers import release_of
 from stowplan_autoscaling.results.review import Bearing, FieldChange, ObjectChange
 
 from .records import ChangeRecord
@@ -50,6 +51,7 @@ def object_change(records: Sequence[ChangeRecord], inferred_from: str = "") -> O
     fields = [_field_change(record) for record in shown if not record.is_whole]
     fields.sort(key=lambda field: (_BY_IMPORTANCE.index(field.bearing), field.new == HIDDEN))
     bearing = min((record.bearing for record in shown), key=_BY_IMPORTANCE.index)
+    release = release_of(first.was.value) if first.was else None
     return ObjectChange(
         kind=first.target.kind,
         namespace=first.target.namespace,
@@ -61,6 +63,7 @@ def object_change(records: Sequence[ChangeRecord], inferred_from: str = "") -> O
         remedy=first.remedy if bearing == "unknown" else "",
         workloads=first.workloads,
         inferred_from=inferred_from,
+        helm_release=release.described if release else "",
     )
 
 

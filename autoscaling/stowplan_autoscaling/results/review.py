@@ -68,6 +68,8 @@ class ObjectChange(ReportPart, frozen=True, kw_only=True):
     """The HelmRelease or other owner whose changed values were carried over to this object."""
     unsynced_replicas: tuple[str, ...] = ()
     """The workloads that a sync sets back to Git's replicas: the object itself, or others under its quota."""
+    helm_release: str = ""
+    """The release whose values are the place to change the object, as in "Helm release shop/web"."""
 
     @property
     def described(self) -> str:

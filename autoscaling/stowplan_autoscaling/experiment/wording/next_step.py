@@ -29,8 +29,8 @@ from . import parts
 from .effect import moves_to_spot, untested_setting
 from .failed_gate import gate_step
 from .growth import multiplies_load
-from .payback import measured_saving
-from .repeating import Asked, GivenChange
+from .payback import undo_step
+from .repeating import Asked, GivenChange, WrittenPatches
 from .restarts import surge_advice
 from .small_changes import awaits_cost
 from .verdict import Outcome, Verdict, moves_pods, outcome_of, shortens_wait, stated_change
@@ -69,8 +69,8 @@ def _step(report: ComparisonReport, verdict: Verdict, asked: Asked, correction: 
     undo = report.review.undo if report.review else None
     if not report.is_complete:
         return "run the same command again, which resumes", ""
-    if undo and len(subjects) == 1 and (measured_saving(report, undo) or 0) > 0:
-        return "keep the change, and do not apply its undo", ""
+    if undo and len(subjects) == 1 and (step := undo_step(report, undo)):
+        return step, ""
     # A multiplied load is a question, and nothing that anybody applies.
     is_load = any(multiplies_load(report, subject.candidate) for subject in subjects)
     best = [subject for subject in subjects if len(subjects) == 1 or subject.candidate.name == verdict.chosen]
@@ -333,6 +333,11 @@ def _apply_files(
         return f"{start} {edit} to your manifests. If they already run in a cluster, plan it there first", ""
     if patches is not None and _note_of(subject, "owner"):
         return f"{start} the values in {patches.folder} through the owner that is named above", ""
+    # With a base, the user has edited the values already.
+    has_base = report.review is not None and report.review.diff is not None
+    releases = [] if has_base else sorted({change.helm_release for change in diff} - {""})
+    if releases:
+        return _through_helm(start, releases, diff, asked, patches), ""
     if patches is None:
         what = some_of(asked.files, 2) if asked.files else "it" if is_alone else "the best one"
         if any(change.action == "deleted" for change in diff):
@@ -342,3 +347,15 @@ def _apply_files(
     if asked.files:
         return f"{start} {some_of(asked.files, 2)}, and then {what} in {patches.folder}", ""
     return f"{start} {what} in {patches.folder}. Their undo is in {patches.undo}", patches.command
+
+
+def _through_helm(
+    start: str, releases: Sequence[str], diff: Sequence[ObjectChange], asked: Asked, patches: WrittenPatches | None
+) -> str:
+    """Return the step for a change of objects that Helm renders."""
+    step = f"{start} the change in the values of {some_of(releases, 2)}, since a direct edit can make an upgrade fail"
+    if others := [change.described for change in diff if not change.helm_release]:
+        step += f". Change {some_of(others, 2)} directly"
+    if patches is not None and not asked.files:
+        return f"{step}. The new values are in {patches.folder}, and the old ones in {patches.undo}"
+    return f"{step}. The old values are in {asked.undo}" if asked.undo else step

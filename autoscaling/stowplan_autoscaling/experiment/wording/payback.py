@@ -15,10 +15,15 @@ from stowplan_autoscaling.experiment.judging.needed_checks import why_unknown
 from stowplan_autoscaling.experiment.judging.statistics import Weight, weigh
 from stowplan_autoscaling.experiment.judging.subject import Subject
 from stowplan_autoscaling.inputs.formats.amounts import HOURS_PER_MONTH
-from stowplan_autoscaling.results.undo import UndoReport
+from stowplan_autoscaling.results.backtest import BacktestFigure
+from stowplan_autoscaling.results.undo import CONFLICT_GAP, UndoReport
+from stowplan_autoscaling.spec.errors import some_of
+from stowplan_autoscaling.spec.gap_codes import GAP_CODES
 from stowplan_autoscaling.text.blocks import Block, Cell, Listing, Paragraph
+from stowplan_autoscaling.text.clauses import sentence
 
 from . import parts
+from .finding_cards import finding_card
 from .verdict import Verdict
 
 _MONTH: Final = HOURS_PER_MONTH * 3600
@@ -28,6 +33,8 @@ _NO_SCALE_DOWN: Final = (
     "Both start from the nodes that the change has left.",
     "Plan the undo on a history in which the load rises and falls.",
 )
+_WEIGH_PROBLEM: Final = "fix the problem that is named above, or roll the change back and give up its saving"
+_FIND_KEPT_NODES: Final = "find out why the nodes stayed. `stowplan plan` without a change shows which could go"
 
 
 class Payback(NamedTuple):
@@ -37,6 +44,8 @@ class Payback(NamedTuple):
     verdict: Verdict
     saving: float | None = None
     """What it saves a month, which is 0 without a clear effect, or None if the runs do not tell."""
+    step: str = ""
+    """The next step, unless it is that of the rollback as of any other change."""
 
 
 def payback_of(report: ComparisonReport, undo: UndoReport) -> Payback:
@@ -45,6 +54,7 @@ def payback_of(report: ComparisonReport, undo: UndoReport) -> Payback:
         text = "There is no saving to measure: the cluster has none of the edits that this undo rolls back."
         outcome = "ChangedSince" if undo.changed_since else "NotApplied"
         return Payback(outcome, Verdict([text], Cell("not applied", "doubtful")))
+    report = _as_simulated(report)
     current, without = sorted(report.candidates, key=lambda candidate: not candidate.is_baseline)
     cost = _cost(report)
     obstacle, unknown = _obstacle(report, without, cost), Cell("not known", "doubtful")
@@ -54,25 +64,49 @@ def payback_of(report: ComparisonReport, undo: UndoReport) -> Payback:
         payback = Payback("NotKnown", Verdict(_NO_SCALE_DOWN, unknown))
     else:
         payback = _measured(report, cost)
+    sentences = list(payback.verdict.sentences)
+    problems = [finding_card(found).title for found in Subject(report, without).fixed()]
+    if problems:
+        sentences.append(sentence(f"The rollback would end a problem of today: {some_of(problems, 2)}"))
+    if (payback.saving or 0) > 0:
+        payback = payback._replace(step=_WEIGH_PROBLEM if problems else "keep the change, and do not apply its undo")
     if undo.undone < undo.edits:
-        sentences = [*payback.verdict.sentences, f"This covers {undo.undone} of its {counted(undo.edits, 'edit')}."]
-        return payback._replace(verdict=payback.verdict._replace(sentences=sentences))
-    return payback
+        sentences.append(f"This covers {undo.undone} of its {counted(undo.edits, 'edit')}.")
+    return payback._replace(verdict=payback.verdict._replace(sentences=sentences))
+
+
+def undo_step(report: ComparisonReport, undo: UndoReport) -> str:
+    """Return the next step after the plan of an undo, or "" if it is that of any other change."""
+    if undo.conflicts:
+        return f"do not apply this undo. To roll back, {GAP_CODES[CONFLICT_GAP].advice}"
+    return payback_of(report, undo).step
+
+
+def _as_simulated(report: ComparisonReport) -> ComparisonReport:
+    """Return the report without the gap about the undo's files, which the runs did not use."""
+    if report.coverage is None:
+        return report
+    gaps = tuple(gap for gap in report.coverage.gaps if gap.code != CONFLICT_GAP)
+    return replace(report, coverage=replace(report.coverage, gaps=gaps))
 
 
 def payback_blocks(report: ComparisonReport, undo: UndoReport, rollback: Sequence[Block]) -> list[Block]:
     """Return the answer about the earlier change, followed by the usual one about its `rollback`."""
     payback = payback_of(report, undo)
+    conflicts = Listing("Do not apply this undo, since its files conflict with the cluster", undo.conflicts, most=5)
     left = [
         Listing("Never applied", undo.never_applied, most=3),
-        Listing("Changed since, and left as it is (applying the undo would overwrite it)", undo.changed_since, most=3),
+        Listing("Changed since, and left as it is in the simulation", undo.changed_since, most=3),
         Listing("Not undone, because no patch does it", undo.by_hand, most=3),
+        Listing("The undo deletes", undo.deletions),
     ]
     if not undo.undone:
-        return [*payback.verdict.paragraphs, *left]
+        return [*payback.verdict.paragraphs, conflicts, *left]
+    report = _as_simulated(report)
     cost = None if payback.saving is None else _cost(report)
     blocks: list[Block] = [
         *payback.verdict.paragraphs,
+        conflicts,
         Listing("Estimated cost a month" if report.is_estimate else "Cost a month", _costs(report, undo, cost)),
         Paragraph(_SAME_START if cost else "", "note"),
         *left,
@@ -103,8 +137,8 @@ def _obstacle(report: ComparisonReport, without: CandidateReport, cost: Differen
     """Return why the runs do not tell what the change saves, or "" if they do."""
     if not report.is_complete:
         return "runs are missing"
-    if report.coverage and report.coverage.gaps_of(without.name):
-        return "its undo is not evaluated"
+    if report.coverage and (gaps := report.coverage.gaps_of(without.name)):
+        return gaps[0].reason
     if not report.seeds:
         return "its undo was not simulated"
     if without.cost_choice.reason:
@@ -168,10 +202,36 @@ def _measured(report: ComparisonReport, cost: Difference) -> Payback:
         return Payback("NoClearEffect", Verdict(sentences, Cell("no difference")), 0.0)
     if cost.median < 0:
         return Payback("CostsMore", Verdict([f"The change {effect}."], Cell("costs more", "doubtful")), cost.median)
-    if report.backtest is None:
+    total = _confirming_total(report)
+    if total is None:
         sentences = f"At the present load, the change {effect}.", "No history confirms that."
         return Payback("MayPay", Verdict(sentences, Cell("may pay", "doubtful")), cost.median)
+    if excess := _unconfirmed(report, total, cost.median):
+        sentences = "Whether the change paid is not known: the history does not show its saving.", excess
+        return Payback("NotKnown", Verdict(sentences, Cell("not known", "doubtful")), step=_FIND_KEPT_NODES)
     return Payback("Paid", Verdict([f"The change paid: it {effect}."], Cell("paid", "good")), cost.median)
+
+
+def _confirming_total(report: ComparisonReport) -> BacktestFigure | None:
+    """Return the backtest's cost if that was recorded, or else its node-hours."""
+    totals = {total.name: total for total in report.backtest.totals if total.recorded} if report.backtest else {}
+    return totals.get("cost") or totals.get("nodeHours")
+
+
+def _unconfirmed(report: ComparisonReport, total: BacktestFigure, saving: float) -> str:
+    """Return both figures if the recorded one exceeds the backtest's by half the monthly saving or more, or else ""."""
+    assert report.backtest is not None
+    excess = total.recorded - total.predicted
+    if total.name == "cost":
+        windows_per_month = _MONTH / report.backtest.duration
+        is_confirmed = excess * windows_per_month < saving / 2
+        recorded = f"{money(total.recorded * windows_per_month, report.currency)} a month"
+        replayed = money(total.predicted * windows_per_month, report.currency)
+    else:
+        # An extra node-hour is taken to cost as much as the average one.
+        is_confirmed = excess * _with_change(report) < total.predicted * saving / 2
+        recorded, replayed = f"{total.recorded:,.1f} node-hours", f"{total.predicted:,.1f}"
+    return "" if is_confirmed else f"The recorded nodes come to {recorded}, and those of the backtest to {replayed}."
 
 
 def _costs(report: ComparisonReport, undo: UndoReport, cost: Difference | None) -> list[str]:
@@ -194,8 +254,3 @@ def _costs(report: ComparisonReport, undo: UndoReport, cost: Difference | None) 
 
 def _share(saving: float, cost: float | None) -> str:
     return f" ({share_of(saving / cost)})" if cost and saving else ""
-
-
-def measured_saving(report: ComparisonReport, undo: UndoReport) -> float | None:
-    """Return what the earlier change saves a month: 0 without a clear effect, and None if the runs do not tell."""
-    return payback_of(report, undo).saving
