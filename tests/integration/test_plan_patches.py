@@ -2,25 +2,31 @@
 
 import json
 import shlex
+import subprocess
+from contextlib import suppress
 
 import pytest
 import yaml
 
 from integration.control_plane import ControlPlane
-from integration.kubectl import Kubectl
+from integration.kubectl import Kubectl, KubectlError
 from stowplan_autoscaling.drills import Settings
 from stowplan_autoscaling.edits.setters import set_key
 from stowplan_autoscaling.loading.changed_fields import changed_fields
 from stowplan_operator.planning import drill
 from stowplan_operator.planning.proposal.overrides.assignments import alternatives_of
 from stowplan_operator.planning.proposal.overrides.merging import strategically_merged
+from support import undo_trials
 from support.drill_clusters import Cluster
 from support.edits import POD, built_in, custom, proposed
+from support.programs import program
+from support.sweeps import sampled
 from support.tuning import kustomized
 
 pytestmark = pytest.mark.rig
 
 OBJECTS = [*built_in("default"), *custom("default")]
+BEHAVIOR_DEFAULTS = {"stabilizationWindowSeconds", "selectPolicy", "type", "value", "periodSeconds"}
 
 
 def definition(value):
@@ -154,7 +160,9 @@ def test_the_undo_restores_the_objects_and_knows_whether_its_change_is_there(kub
 
     run_commands(kubectl, undo)
     after = listed(kubectl, "undo")
-    assert differences(before, after) == []
+    # The server has filled in the rest of the HPA's behavior, of which the undo removes only its own key.
+    assert {name.rpartition(".")[2] for name in differences(before, after)} <= BEHAVIOR_DEFAULTS
+    assert "stabilizationWindowSeconds" not in after[2]["spec"]["behavior"]["scaleDown"]
     assert len(proposed(after, patches=[str(undo)])[0].undone.never_applied) == len(sets)
 
     changed = kustomized(tmp_path / "changed", objects, "../patches/proposed")
@@ -184,3 +192,51 @@ def test_the_fixes_of_drills_are_applied_and_undone(kubectl, tmp_path):
     assert ("PodDisruptionBudget", "web") in changed
     restored = kustomized(tmp_path / "restored", list(changed.values()), "../out/undo")
     assert differences([manifest], restored.values()) == []
+
+
+def built(folder, value, undo):
+    """Return the object as Kustomize builds it with an undo, or None if it builds nothing."""
+    folder.mkdir()
+    (folder / "object.yaml").write_text(yaml.safe_dump(value))
+    kustomization = {"resources": ["object.yaml"], "components": [f"../{undo.relative_to(folder.parent)}"]}
+    (folder / "kustomization.yaml").write_text(yaml.safe_dump(kustomization))
+    done = subprocess.run([program("kustomize"), "build", folder], capture_output=True, text=True, check=False)
+    assert done.returncode == 0 or "testing value" in done.stderr or "test operation" in done.stderr, done.stderr
+    return yaml.safe_load(done.stdout)
+
+
+@pytest.mark.parametrize("seed", range(sampled(96)))
+def test_a_later_edit_survives_the_undo_with_the_real_programs(kubectl, live, tmp_path, seed):
+    trial = undo_trials.drawn(seed)
+    manifest = trial.manifest("default")
+    name = f"{manifest['kind'].lower()}/{manifest['metadata']['name']}"
+
+    def served(value):
+        return json.loads(kubectl("replace", "-f", "-", "-o", "json", stdin=json.dumps(value)))
+
+    def after_undo():
+        with suppress(KubectlError):
+            run_commands(kubectl, undo)
+        return json.loads(kubectl("get", name, "-o", "json"))
+
+    changed = trial.changed(manifest)
+    try:
+        expected = served(trial.edited(manifest))
+        before = served(manifest)
+        undo = trial.write_undo(before, manifest, tmp_path)
+        assert proposed([served(changed)], patches=[str(undo)])[0].undone.conflicts == ()
+        assert undo_trials.differences(before, after_undo()) == []
+
+        later = served(trial.edited(changed))
+        conflicts = proposed([later], patches=[str(undo)])[0].undone.conflicts
+        result = after_undo()
+    finally:
+        served(manifest)
+    if result["metadata"]["resourceVersion"] == later["metadata"]["resourceVersion"]:
+        assert conflicts
+    else:
+        assert undo_trials.differences(expected, result) == []
+
+    assert undo_trials.differences(manifest, built(tmp_path / "at-once", changed, undo)) == []
+    if result := built(tmp_path / "later", trial.edited(changed), undo):
+        assert undo_trials.differences(trial.edited(manifest), result) == []
