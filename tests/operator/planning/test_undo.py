@@ -206,3 +206,27 @@ def test_a_restart_by_kubectl_is_no_part_of_a_change(tmp_path):
     restarted = put(api, ("spec", "template", "metadata", "annotations"), {"kubectl.kubernetes.io/restartedAt": "1"})
     undo = manifest_undo(tmp_path, [restarted], with_replicas(api, 4))
     assert yaml.safe_load((undo / "deployment_shop_api.yaml").read_text())["spec"] == {"replicas": 2}
+
+
+def test_a_profile_that_took_over_is_rolled_back_in_the_plan_and_left_to_the_user(tmp_path):
+    profile = scheduler_profile()
+    profile["spec"] = {
+        "schedulerName": "default-scheduler",
+        "takeOver": True,
+        "scoringStrategy": {"type": "MostAllocated"},
+    }
+    undo = manifest_undo(tmp_path, built_in(), profile)
+    report = report_of([*built_in(), profile], undo)
+    assert (report.undone, report.edits, report.deletions, report.conflicts) == (1, 1, (), ())
+    assert "Taking over default-scheduler" in report.by_hand[0]
+
+
+def test_an_earlier_undo_that_deletes_a_profile_is_a_conflict(tmp_path):
+    profile = scheduler_profile()
+    name = profile["metadata"]["name"]
+    undo = manifest_undo(tmp_path, built_in(), profile)
+    component = yaml.safe_load((undo / "kustomization.yaml").read_text())
+    component["patches"] = [{"path": "profile.yaml", "target": {"kind": "SchedulerProfile", "name": name}}]
+    (undo / "kustomization.yaml").write_text(yaml.safe_dump(component))
+    as_of_earlier_release(undo, "profile.yaml", {"$patch": "delete"})
+    assert report_of([*built_in(), profile], undo).conflicts == (f"SchedulerProfile {name} would be deleted",)

@@ -131,15 +131,18 @@ class ManifestUndo:
         running = running_schedulers(self._cluster, self._third_party)
         known = {DEFAULT_SCHEDULER_NAME: STOCK_PROFILE, **running.profiles}
         for document in documents_in(edit.latest, edit.source, self._third_party):
-            is_new = document.profile_name not in running.routes and running.profiles.keys().isdisjoint(
-                document.profiles
-            )
-            if document.profile_name and document.is_active and is_new:
+            is_added = document.profile_name and document.is_active and document.profile_name not in running.routes
+            if is_added and known.keys().isdisjoint(document.profiles):
                 self.edits.append(ObjectEdit("", None, edit.latest))
             elif document.is_active and document.profiles and document.profiles.keys() <= known.keys():
                 for name, profile in document.profiles.items():
                     if known[name] != profile:
                         self.edits.append(ObjectEdit("", _scheduler(name, known[name]), _scheduler(name, profile)))
+                if is_added and DEFAULT_SCHEDULER_NAME in document.profiles:
+                    self.by_hand.append(
+                        f"{edit.target}, since no pod would be scheduled without it. To go back, follow the last "
+                        f'step of "Taking over {DEFAULT_SCHEDULER_NAME}" in the manual'
+                    )
             else:
                 self.by_hand.append(f"{edit.target}, since the snapshot does not show what it was before")
 

@@ -8,6 +8,7 @@ from stowplan_autoscaling.edits.edit import Identity, Object, written_key
 from stowplan_autoscaling.edits.fields import UNDONE_BY_KEY, fields_of, shown_field, with_field
 from stowplan_autoscaling.edits.undo import UndoRecord
 from stowplan_autoscaling.inputs.errors import FieldError
+from stowplan_autoscaling.inputs.keys import Key
 from stowplan_autoscaling.loading.changed_fields import changed_fields
 from stowplan_autoscaling.loading.owners import at, put
 from stowplan_operator.planning.proposal.server_fields import with_server_fields
@@ -23,8 +24,11 @@ def conflicts_of(
 ) -> Iterator[str]:
     """Yield a line for each patch that would fail, and for each field or object that only the patches would change."""
     editor = Editor(lookup, [])
+    cluster = {Identity.of(value): value for value in lookup.objects}
+    recorded = {entry.target: cluster.get(entry.identity) for entry in record.objects}
     for patch in patches:
-        live = _recorded_target(patch, record, lookup)
+        # The record has the flags of the Cluster Autoscaler, and not the Deployment whose patch appends them.
+        live = recorded.get(_key_of(patch))
         if live is None:
             continue
         if at(patch.body).get(DIRECTIVE) == "delete":
@@ -41,23 +45,12 @@ def conflicts_of(
         yield from _unsimulated(edit.old, edit.new, rollback)
 
 
-def _recorded_target(patch: ObjectPatch, record: UndoRecord, lookup: Lookup) -> Object | None:
-    """Return the cluster's object that a patch is for, or None if it is gone or the record lacks it.
-
-    The record has the flags of the Cluster Autoscaler, and not the Deployment whose patch appends them.
-    """
+def _key_of(patch: ObjectPatch) -> Key:
+    """Return the one object that a patch of an undo is for. Its target may name `default` beside its namespace."""
     target = patch.target
-    assert isinstance(target, Reference)
-    for entry in record.objects:
-        is_named = (entry.target.kind, entry.target.name) == (target.kind, target.name)
-        if is_named and entry.target.namespace == _namespace_of(target):
-            return next((live for live in lookup.objects if Identity.of(live) == entry.identity), None)
-    return None
-
-
-def _namespace_of(target: Reference) -> str:
-    """Return the namespace of a component's target, which may name `default` beside it."""
-    return max(target.namespaces, key=lambda namespace: namespace != "default", default="")
+    namespaces = target.namespaces if isinstance(target, Reference) else target.namespace.split("|")
+    namespace = max(namespaces, key=lambda name: name != "default", default="")
+    return Key(target.kind, namespace, target.name)
 
 
 def _unsimulated(live: Object, patched: Object, simulated: Object) -> Iterator[str]:
