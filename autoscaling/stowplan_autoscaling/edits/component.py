@@ -71,9 +71,9 @@ def components_of(
     of_groups = offer_for([edit for edit in edits if is_group_object(edit.latest)]).edits
     rollback = rollback_of([*(edit for edit in edits if not is_group_object(edit.latest)), *of_groups], objects)
     by_hand = [*by_hand, *rollback.by_hand]
-    undo_comments = [_UNDO, *(f"Roll back by hand: {text}" for text in by_hand)]
+    undo_comments = [_UNDO, *(f"Roll back by hand: {text}" for text in (*by_hand, *rollback.spared))]
     undo = _component(rollback.inverse, cluster, undo_comments, is_undo=True)
-    undo[RECORD_FILE] = record_of(rollback.edits, undo, by_hand, prediction, cluster)
+    undo[RECORD_FILE] = record_of(rollback.edits, undo, by_hand, prediction, cluster, rollback.spared)
     return Components(_component(edits, cluster, comments, unpatched), undo)
 
 

@@ -22,6 +22,9 @@ class Rollback(NamedTuple):
 
     edits: list[ObjectEdit]
     by_hand: list[str]
+    """What no patch can restore."""
+    spared: list[str]
+    """What a patch could change, but must not."""
 
     @property
     def inverse(self) -> list[ObjectEdit]:
@@ -32,13 +35,13 @@ class Rollback(NamedTuple):
 def rollback_of(edits: Sequence[ObjectEdit], objects: Sequence[Object]) -> Rollback:
     """Return the rollback of some edits. `objects` are those that the cluster has once it is done."""
     scaled = scaled_workloads(objects)
-    rollback = Rollback([], [])
+    rollback = Rollback([], [], [])
     for edit in edits:
         if not is_restorable(edit):
             rollback.by_hand.append(f"{edit.target}, since a snapshot does not hold all that the change replaces")
             continue
         if _adds_profile(edit):
-            rollback.by_hand.append(
+            rollback.spared.append(
                 f"{edit.target}, since other pods may name it by now. "
                 'To delete it, follow "Back out" on the manual\'s page "Run a scheduler profile"'
             )
@@ -47,7 +50,7 @@ def rollback_of(edits: Sequence[ObjectEdit], objects: Sequence[Object]) -> Rollb
             before = value_at(edit.old, REPLICAS)
             # An HPA leaves a workload alone that has no replicas.
             if 0 in (before, value_at(edit.new, REPLICAS)):
-                rollback.by_hand.append(_earlier_replicas(edit.target, before))
+                rollback.spared.append(_earlier_replicas(edit.target, before))
             kept = edit._replace(old=with_field(edit.old, REPLICAS, value_at(edit.new, REPLICAS)))
         if kept.old != kept.new:
             rollback.edits.append(kept)
@@ -55,7 +58,7 @@ def rollback_of(edits: Sequence[ObjectEdit], objects: Sequence[Object]) -> Rollb
     released -= {located(edit.latest) for edit in edits if edit.old is None or _edits_replicas(edit)}
     for workload in objects:
         if located(workload) in released:
-            rollback.by_hand.append(_earlier_replicas(written_key(workload), value_at(workload, REPLICAS)))
+            rollback.spared.append(_earlier_replicas(written_key(workload), value_at(workload, REPLICAS)))
     return rollback
 
 

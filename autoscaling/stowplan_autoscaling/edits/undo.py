@@ -63,6 +63,8 @@ class UndoRecord(msgspec.Struct, frozen=True, kw_only=True, rename="camel"):
     digest: str
     prediction: Prediction | None = None
     by_hand: tuple[str, ...] = ()
+    spared: tuple[str, ...] = ()
+    """What the change's patches make, and the undo leaves to the user because others may depend on it."""
     objects: tuple[ObjectRecord, ...]
     pointed: dict[str, str] = {}
     """The schedulerName that one-off pods were to get by hand, by each value of --scheduler-for."""
@@ -101,6 +103,7 @@ def record_of(
     by_hand: Sequence[str],
     prediction: Prediction | None,
     cluster: Sequence[Key] = (),
+    spared: Sequence[str] = (),
 ) -> bytes:
     """Return the record for the `files` that undo these edits of some objects of a `cluster`."""
     namesakes = Counter((key.kind, key.name) for key in {*cluster, *(edit.target for edit in edits)})
@@ -116,7 +119,10 @@ def record_of(
         )
         for edit in edits
     )
-    return UndoRecord(digest=_digest(files), prediction=prediction, by_hand=tuple(by_hand), objects=objects).encoded()
+    record = UndoRecord(
+        digest=_digest(files), prediction=prediction, by_hand=tuple(by_hand), spared=tuple(spared), objects=objects
+    )
+    return record.encoded()
 
 
 def _added_manifest(edit: ObjectEdit) -> Object | None:

@@ -111,7 +111,7 @@ def test_the_answer_and_the_patch_name_the_helm_release(tmp_path):
     one(objects, "Deployment")["metadata"]["annotations"] = {"meta.helm.sh/release-name": "storefront"}
     (tmp_path / "now.json").write_text(json.dumps({"apiVersion": "v1", "kind": "List", "items": objects}))
     inputs = Inputs(snapshot=str(tmp_path / "now.json"), no_prometheus=True)
-    report = plan(inputs, str(tmp_path / "out"), Proposal(sets=["deploy/shop/web:replicas=3"]), seeds=1)
+    report = plan(inputs, str(tmp_path / "out"), Proposal(sets=["deploy/shop/web:cpu=500m"]), seeds=1)
     assert "in the values of Helm release shop/storefront" in str(answer_of(report).blocks)
     for folder in ("patches", "undo"):
         patch = tmp_path / "out" / folder / "proposed/deployment_shop_web.yaml"

@@ -8,11 +8,13 @@ import yaml
 
 from stowplan_autoscaling.edits.setters import set_key
 from stowplan_autoscaling.edits.undo import record_of
+from stowplan_autoscaling.inputs import config_maps
 from stowplan_autoscaling.inputs.errors import InputError
 from stowplan_autoscaling.loading.owners import put
 from stowplan_operator.planning.proposal.change import Proposal, ProposedChange
+from stowplan_operator.resources.documents import configuration_of
 from support.edits import POD, built_in, proposed, snapshot_of
-from support.provider_settings import scheduler_profile
+from support.provider_settings import packing, scheduler_profile
 from support.pull_requests import CONFIG
 from support.undo_trials import write_manifest_undo
 
@@ -209,15 +211,11 @@ def test_a_restart_by_kubectl_is_no_part_of_a_change(tmp_path):
 
 
 def test_a_profile_that_took_over_is_rolled_back_in_the_plan_and_left_to_the_user(tmp_path):
-    profile = scheduler_profile()
-    profile["spec"] = {
-        "schedulerName": "default-scheduler",
-        "takeOver": True,
-        "scoringStrategy": {"type": "MostAllocated"},
-    }
+    profile = scheduler_profile(schedulerName="default-scheduler", takeOver=True)
     undo = manifest_undo(tmp_path, built_in(), profile)
-    report = report_of([*built_in(), profile], undo)
-    assert (report.undone, report.edits, report.deletions, report.conflicts) == (1, 1, (), ())
+    running = json.dumps(configuration_of([packing("default-scheduler")]))
+    report = report_of([*built_in(), put(SNAPSHOT, ("data", config_maps.SCHEDULER_CONFIGURATION), running)], undo)
+    assert (report.undone, report.edits, report.deletions, report.conflicts) == (2, 2, (), ())
     assert "Taking over default-scheduler" in report.by_hand[0]
 
 

@@ -100,7 +100,7 @@ class Undo:
             undone=self._undone,
             never_applied=tuple(self._never_applied),
             changed_since=tuple(self._changed_since),
-            by_hand=self.record.by_hand,
+            by_hand=(*self.record.by_hand, *self.record.spared),
             predicted_saving=prediction.saving if prediction else None,
             predicted_cost=prediction.cost if prediction else None,
             currency=prediction.currency if prediction else "",
