@@ -120,6 +120,11 @@ class Fleet:
         found = self._api.all(API_VERSION, "Machine", FLEET)
         return [each for each in found if each["metadata"]["labels"][DEPLOYMENT_NAME] == name]
 
+    def live_machines(self, *names: str) -> set[str]:
+        """Return the names of these MachineDeployments' Machines that are not being deleted."""
+        found = [machine["metadata"] for name in names for machine in self.machines(name)]
+        return {meta["name"] for meta in found if "deletionTimestamp" not in meta}
+
     def provision(self) -> None:
         """Start an instance for each new KwokMachine."""
         for instance in self._api.all(_PROVIDER, "KwokMachine", FLEET):

@@ -6,6 +6,7 @@ import json
 import os
 import re
 import subprocess
+import time
 from contextlib import ExitStack, closing
 
 import pytest
@@ -22,7 +23,8 @@ from live.peers import Peers, make_certificates
 
 NEVER = {"consolidateAfter": "Never"}
 AT_ONCE = {"consolidateAfter": "0s"}
-TARGETS = "web, pick, slow, stuck, roll, handover, budget, theirs, away"
+SHORT_TIMEOUT = 15
+TARGETS = "web, pick, slow, stuck, roll, handover, budget, theirs, away, all, zone-a, zone-b, one, two, spot"
 
 
 @pytest.fixture(scope="module", params=["two-clusters", "one-cluster"])
@@ -108,6 +110,90 @@ def ready(bench, name):
 
 def events(bench, name, reason):
     return [note for found, note in bench.pools.events(name) if found == reason]
+
+
+@pytest.fixture
+def full_pools(bench, fleet, operator, until):
+    """Start pools with full nodes. Their Machines go afterwards, since lost ones count for the whole Cluster."""
+    names = []
+
+    def start(sizes, **spec):
+        names.extend(sizes)
+        timers = {"maxNodeProvisionTime": f"{SHORT_TIMEOUT}s"}
+        timers |= {"scaleDownUnneededTime": "2s", "scaleDownDelayAfterAdd": "2s"}
+        for name, size in sizes.items():
+            fleet.apply(name, size)
+            run(bench, name, 2 * size)
+        until(lambda: all(len(running(bench, name)) == 2 * sizes[name] for name in sizes), "all nodes are full")
+        for name in sizes:
+            bench.pools.create(
+                name, mode="Scale", target=target(name), labels={"team": name}, autoscaling=timers, **spec
+            )
+        until(lambda: all(ready(bench, name) == sizes[name] for name in sizes), "the pools have their nodes")
+        return fleet.live_machines(*sizes)
+
+    yield start
+    bench.pools.delete_all()
+    bench.kubectl("delete", "deployments", "--namespace=default", *names)
+    fleet.kubectl("delete", "machinedeployments", "--namespace", FLEET, *names)
+
+
+def lose(bench, *names):
+    """Delete the Node objects of Machines, which have the same names, and their pods."""
+    bench.kubectl("delete", "nodes", *names)
+    for name in names:
+        bench.kubectl("delete", "pods", "--namespace=default", f"--field-selector=spec.nodeName={name}", "--force")
+
+
+def outlast_the_timeout(operator, until):
+    end = time.monotonic() + SHORT_TIMEOUT + 5
+    until(lambda: time.monotonic() > end, "the timeout has passed")
+    wait_for_scans(operator, 3)
+
+
+@pytest.mark.parametrize("sizes", [{"all": 3}, {"zone-a": 1, "zone-b": 1}], ids=["one-target", "two-targets"])
+def test_no_machine_goes_when_all_node_objects_are_deleted(bench, fleet, operator, until, full_pools, sizes):
+    old = full_pools(sizes)
+    lose(bench, *old)
+    until(lambda: all(len(running(bench, name)) == 2 * sizes[name] for name in sizes), "the pods have new nodes")
+    outlast_the_timeout(operator, until)
+    assert old < fleet.live_machines(*sizes)
+
+    operator.kill()
+    operator.start()
+    operator.wait_acting()
+    outlast_the_timeout(operator, until)
+    assert old < fleet.live_machines(*sizes)
+    for name, size in sizes.items():
+        degraded = bench.pools.conditions(name)["Degraded"]
+        assert (degraded["reason"], fleet.replicas(name)) == ("NodesLost", 2 * size)
+        assert ", ".join(sorted(old)) in degraded["message"]
+
+
+def test_a_single_lost_machine_is_given_up(bench, fleet, until, full_pools):
+    lost, kept = full_pools({"one": 2})
+    lose(bench, lost)
+    until(lambda: lost not in fleet.live_machines("one") and len(running(bench, "one")) == 4, "it is replaced")
+    assert (kept in fleet.live_machines("one"), fleet.replicas("one")) == (True, 2)
+
+
+def test_a_pool_shrinks_beside_two_lost_machines_and_gives_up_the_last_one(bench, fleet, until, full_pools):
+    first, second, _ = full_pools({"two": 3})
+    lose(bench, first, second)
+    until(lambda: len(running(bench, "two")) == 6, "the pods have new nodes")
+    run(bench, "two", 1)
+    until(lambda: len(fleet.machines("two")) == 3 and len(nodes(bench, "two")) == 1, "one node is left")
+    assert fleet.live_machines("two") - nodes(bench, "two") == {first, second}
+
+    fleet.kubectl("delete", "machine", "-n", FLEET, first)
+    until(lambda: second not in fleet.live_machines("two"), "the last lost Machine is given up")
+
+
+def test_a_spot_pool_recovers_when_two_instances_are_reclaimed_together(bench, fleet, until, full_pools):
+    old = full_pools({"spot": 2}, capacityTypes=["spot"])
+    lose(bench, *old)
+    until(lambda: not old & fleet.live_machines("spot") and len(running(bench, "spot")) == 4, "both are replaced")
+    assert fleet.replicas("spot") == 2
 
 
 def test_it_grows_from_zero_by_what_is_needed_and_shrinks_to_zero(bench, fleet, until):
