@@ -205,9 +205,11 @@ def built(folder, value, undo):
     return yaml.safe_load(done.stdout)
 
 
-@pytest.mark.parametrize("seed", range(sampled(96)))
-def test_a_later_edit_survives_the_undo_with_the_real_programs(kubectl, live, tmp_path, seed):
-    trial = undo_trials.drawn(seed)
+WITH_DEFAULTS = undo_trials.Trial("deploy/api", undo_trials.DEFAULTED, undo_trials.Put("spec.minReadySeconds", 5))
+
+
+@pytest.mark.parametrize("trial", [WITH_DEFAULTS, *map(undo_trials.drawn, range(sampled(72)))])
+def test_a_later_edit_survives_the_undo_with_the_real_programs(kubectl, live, tmp_path, trial):
     manifest = trial.manifest("default")
     name = f"{manifest['kind'].lower()}/{manifest['metadata']['name']}"
 

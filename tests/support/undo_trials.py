@@ -65,6 +65,15 @@ def around(path, *items):
     return [Put(path, item, index) for item in items for index in (0, 99)]
 
 
+_FIELD = {"path": "labels", "fieldRef": {"fieldPath": "metadata.labels"}}
+DEFAULTED = [
+    Put(f"{APP}.lifecycle", {"preStop": {"exec": {"command": ["sleep", "5"]}}}),
+    Put(f"{APP}.livenessProbe", {"grpc": {"port": 80}}),
+    Put(f"{APP}.startupProbe", {"httpGet": {"port": 80}}),
+    Put(f"{POD}.volumes", {"name": "info", "downwardAPI": {"items": [_FIELD]}}, 0),
+    Put(f"{POD}.volumes", {"name": "token", "projected": {"sources": [{"serviceAccountToken": {"path": "t"}}]}}, 0),
+]
+"""The API server adds defaults to these, or a snapshot withholds a part of them."""
 _POD_CHANGES = [
     "cpuLimit@app=8",
     "cpu@app=0.25",
@@ -76,6 +85,7 @@ _POD_CHANGES = [
     *around(f"{POD}.topologySpreadConstraints", BY_RACK),
     Put(f"{POD}.affinity", {"nodeAffinity": {REQUIRED: IN_ZONE}}),
     Put(f"{APP}.readinessProbe", {"httpGet": {"port": 80, "path": "/ready"}, "periodSeconds": 3}),
+    *DEFAULTED,
 ]
 _POD_EDITS = [
     Put(f"{APP}.resources.limits.ephemeral-storage", "1Gi"),

@@ -103,7 +103,9 @@ def _component(
                 f"Make this change in the values of {release.described}. A direct patch can make its upgrades fail.",
                 *reasons,
             ]
-        for patch in own:
+        for number, patch in enumerate(own):
+            if number and is_undo:
+                reasons = ["Skip this patch if the first patch of this object fails."]
             path = _file_name(manifest, files)
             command = b"" if owner else _patch_command(manifest, patch, path)
             files[path] = command + commented(reasons, patch.body)

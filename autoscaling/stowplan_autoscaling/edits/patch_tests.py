@@ -14,11 +14,11 @@ from .merge_keys import is_custom
 from .undo import is_kept_by
 
 _GET_DEFAULTS: Final = frozenset(
-    "budgets disruption downwardAPI configMap fallback limits persistentVolumeClaimRetentionPolicy podFailurePolicy "
-    "ports projected rollingUpdate secret strategy updateStrategy".split()
+    "disruption fallback grpc limits persistentVolumeClaimRetentionPolicy podFailurePolicy ports strategy "
+    "updateStrategy volumes".split()
 )
-"""The API server or a CRD adds defaults within these fields."""
-_OF_QUANTITIES: Final = frozenset({"averageValue", "hard", "limits", "overhead", "requests", "sizeLimit"})
+"""The API server or a CRD adds defaults anywhere below these fields."""
+_OF_QUANTITIES: Final = frozenset({"averageValue", "divisor", "hard", "limits", "overhead", "requests", "sizeLimit"})
 _WITHOUT_CREDENTIALS: Final = ("host", "queueURL")
 """A snapshot has these values of a KEDA trigger only in part."""
 _END_MARK: Final = "end of the list"
@@ -72,7 +72,7 @@ class PatchTests:
         elif isinstance(value, dict):
             for key, inner in value.items():
                 yield from self._parts(place.at_key(key), inner)
-        elif isinstance(value, list):
+        elif isinstance(value, list) and self._keeps_length(place):
             yield from self.of_length(place, len(value))
             for index, item in enumerate(value):
                 yield from self._parts(place.at_index(index), item)
@@ -81,7 +81,7 @@ class PatchTests:
         """Return whether a snapshot holds all of a value, and the API server serves it unchanged."""
         key, rule = place.keys[-1], self._rule(place)
         if isinstance(value, dict | list):
-            if rule is not Keep.WHOLE or key in _GET_DEFAULTS:
+            if rule is not Keep.WHOLE or not _GET_DEFAULTS.isdisjoint(place.keys):
                 return False
             if isinstance(value, list):
                 return all(self._is_exact(place, item) for item in value)
@@ -91,6 +91,11 @@ class PatchTests:
         is_quantity = place.keys[-2:] == ("target", "value") or not _OF_QUANTITIES.isdisjoint(place.keys)
         may_be_omitted = value in (0, False) and key != "tolerationSeconds" and not self._is_custom
         return rule is Keep.WHOLE and not is_quantity and not may_be_omitted
+
+    def _keeps_length(self, place: Place) -> bool:
+        """Return whether a snapshot has each item of a list. It has one word in place of a probe's command."""
+        rule = self._rule(place)
+        return rule is Keep.WHOLE or isinstance(rule, dict)
 
     def _rule(self, place: Place) -> Rule:
         return Keep.WHOLE if self._kept is None else rule_at(self._kept, place.keys)

@@ -21,10 +21,14 @@ from stowplan_autoscaling.loading.schema.kinds import kind_of
 from stowplan_autoscaling.loading.schema.showing import rule_at
 
 from .edit import Identity, Object, ObjectEdit
-from .fields import FieldEdit, fields_of, with_field
+from .fields import FieldEdit, fields_of, value_at, with_field
 
 RECORD_FILE: Final = "edits.json"
 _SCHEMA_PREFIX: Final = "stowplan.io/undo/"
+_FILLED_IN: Final = (".httpGet.path", ".expirationSeconds", ".fieldRef.apiVersion", ".divisor", ".image.pullPolicy")
+"""The API server sets these in a new probe or volume, beside the defaults that `changed_fields` knows."""
+_UPPER_BOUNDS: Final = {"requests": "limits", "minReplicas": "maxReplicas", "minReplicaCount": "maxReplicaCount"}
+_LOWER_BOUNDS: Final = {upper: lower for lower, upper in _UPPER_BOUNDS.items()}
 
 
 class Prediction(msgspec.Struct, frozen=True, kw_only=True):
@@ -192,9 +196,21 @@ def states_of(live: Object, fields: Sequence[FieldEdit]) -> FieldStates:
             never_applied.append(field)
         else:
             changed_since.append(field)
+    restored = live
+    for field in applied:
+        restored = with_field(restored, field.path, field.old)
     groups = [_group(field) for field in changed_since]
+    groups += [_group(field) for field in applied if _crosses_bound(restored, field)]
     undone = [field for field in applied if _group(field) not in groups]
     return FieldStates(undone, never_applied, changed_since, [field for field in applied if field not in undone])
+
+
+def _crosses_bound(value: Object, field: FieldEdit) -> bool:
+    """Return whether a field is a request or a minimum above its limit or maximum, or the other way round."""
+    lower = tuple(_LOWER_BOUNDS.get(step, step) if isinstance(step, str) else step for step in field.path)
+    upper = tuple(_UPPER_BOUNDS.get(step, step) if isinstance(step, str) else step for step in field.path)
+    least, most = value_at(value, lower), value_at(value, upper)
+    return lower != upper and None not in (least, most) and is_lower(most, least)
 
 
 def _has(live: Object, field: FieldEdit, value: Any) -> bool:
@@ -203,7 +219,12 @@ def _has(live: Object, field: FieldEdit, value: Any) -> bool:
         expected = with_field(live, field.path, value)
     except LookupError:
         return False
-    return not any(map(_differs, changed_fields(expected, live)))
+    leaves = [leaf for leaf in changed_fields(expected, live) if not _is_filled_in(leaf)]
+    return not any(map(_differs, leaves))
+
+
+def _is_filled_in(leaf: Leaf) -> bool:
+    return leaf.old is None and leaf.path.endswith(_FILLED_IN)
 
 
 def edits_since(manifest: Object, live: Object) -> list[Leaf]:

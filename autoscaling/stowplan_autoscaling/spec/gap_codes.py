@@ -117,7 +117,7 @@ GAP_CODES: Final[Mapping[str, GapCode]] = {
     ),
     "undo-conflicts": GapCode(
         "The files of an [undo](../undo.md#plan-the-undo-first) would fail, or change more than was simulated",
-        remedy="edit by hand only the fields that you still want restored",
+        remedy="make by hand only those of its edits that harm nobody else",
         part="change",
         bears_on="Always",
     ),

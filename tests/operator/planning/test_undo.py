@@ -227,4 +227,18 @@ def test_an_earlier_undo_that_deletes_a_profile_is_a_conflict(tmp_path):
     component["patches"] = [{"path": "profile.yaml", "target": {"kind": "SchedulerProfile", "name": name}}]
     (undo / "kustomization.yaml").write_text(yaml.safe_dump(component))
     as_of_earlier_release(undo, "profile.yaml", {"$patch": "delete"})
-    assert report_of([*built_in(), profile], undo).conflicts == (f"SchedulerProfile {name} would be deleted",)
+    (conflict,) = report_of([*built_in(), profile], undo).conflicts
+    assert conflict.startswith(f"SchedulerProfile {name} would be deleted")
+
+
+@pytest.mark.parametrize(("limit", "undone"), [("500m", 0), ("1", 1)])
+def test_an_old_request_above_a_later_limit_is_a_conflict_and_no_error(undo_of, limit, undone):
+    report, _ = planned(undo_of("deploy/web:cpu@app=100m"), web=["cpu@app=100m", f"cpuLimit@app={limit}"])
+    assert (report.undone, len(report.changed_since), len(report.conflicts)) == (undone, 1 - undone, 1 - undone)
+
+
+def test_of_an_added_item_only_the_edited_part_is_named(tmp_path):
+    api, path = built_in()[1], ("spec", "template", "spec", "tolerations")
+    undo = manifest_undo(tmp_path, [api], put(api, path, [{"key": "b"}]))
+    report = report_of([put(api, path, [{"key": "b", "effect": "NoSchedule"}])], undo)
+    assert report.changed_since == ("Deployment shop/api: tolerations[b].effect is NoSchedule, not unset",)

@@ -6,8 +6,9 @@ from collections.abc import Iterator, Mapping, Sequence
 
 from stowplan_autoscaling.edits.edit import Identity, Object, written_key
 from stowplan_autoscaling.edits.fields import UNDONE_BY_KEY, fields_of, shown_field, with_field
+from stowplan_autoscaling.edits.rollback import PROFILE
 from stowplan_autoscaling.edits.undo import UndoRecord
-from stowplan_autoscaling.inputs.errors import FieldError
+from stowplan_autoscaling.inputs.errors import FieldError, InputError
 from stowplan_autoscaling.inputs.keys import Key
 from stowplan_autoscaling.loading.changed_fields import changed_fields
 from stowplan_autoscaling.loading.owners import at, put
@@ -34,11 +35,12 @@ def conflicts_of(
         if at(patch.body).get(DIRECTIVE) == "delete":
             edit = simulated.get(Identity.of(live))
             if edit is None or not edit.is_deleted:
-                yield f"{written_key(live)} would be deleted"
+                effect = ", and new pods that name it would stay Pending" if live["kind"] == PROFILE else ""
+                yield f"{written_key(live)} would be deleted{effect}"
             continue
         try:
             editor.patch_object(live, patch)
-        except FieldError as error:
+        except (FieldError, InputError) as error:
             yield f"{written_key(live)}: its patch would fail at {error.field or 'a field that has changed'}"
     for identity, edit in editor.edited.items():
         rollback = simulated[identity].new if identity in simulated else edit.old

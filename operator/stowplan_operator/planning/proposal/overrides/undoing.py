@@ -10,7 +10,7 @@ from msgspec.structs import replace
 
 from stowplan_autoscaling.edits.component import KUSTOMIZATION
 from stowplan_autoscaling.edits.edit import Identity, Object
-from stowplan_autoscaling.edits.fields import UNDONE_BY_KEY, FieldEdit, fields_of, shown_field, value_at
+from stowplan_autoscaling.edits.fields import UNDONE_BY_KEY, FieldEdit, fields_of, shown_field, value_at, with_field
 from stowplan_autoscaling.edits.rollback import REPLICAS, located, scaled_workloads
 from stowplan_autoscaling.edits.undo import (
     RECORD_FILE,
@@ -23,7 +23,7 @@ from stowplan_autoscaling.edits.undo import (
     states_of,
 )
 from stowplan_autoscaling.inputs.keys import Key
-from stowplan_autoscaling.loading.changed_fields import SCHEDULER
+from stowplan_autoscaling.loading.changed_fields import SCHEDULER, changed_fields
 from stowplan_autoscaling.loading.owners import controller_in
 from stowplan_autoscaling.results.undo import UndoReport
 from stowplan_autoscaling.spec.errors import some_of
@@ -163,10 +163,18 @@ class Undo:
                 line += ", as far as the snapshot shows"
             self._never_applied.append(line)
         for field in found.changed_since:
-            now = shown_field(value_at(live, field.path))
-            self._changed_since.append(f"{record.target}: {field.name} is {now}, not {shown_field(field.new)}")
+            self._changed_since.append(f"{record.target}: {_later_value(live, field)}")
         for field in found.tied:
-            self._changed_since.append(f"{record.target}: {field.name} stays too, since it depends on such a field")
+            self._changed_since.append(f"{record.target}: {field.name} stays, since one of its bounds was edited")
+
+
+def _later_value(live: Object, field: FieldEdit) -> str:
+    """Say what a field is now. Of a mapping or an item, name only the first part that someone has edited."""
+    edit = FieldEdit(field.path, field.new, value_at(live, field.path))
+    if isinstance(edit.old, dict) and isinstance(edit.new, dict):
+        parts = fields_of(edit.old, edit.new, edit.path)
+        edit = next((part for part in parts if changed_fields(with_field(live, part.path, part.old), live)), edit)
+    return f"{edit.name} is {shown_field(edit.new)}, not {shown_field(edit.old)}"
 
 
 def _by_key(record: ObjectRecord) -> ObjectRecord:
