@@ -9,6 +9,7 @@ from msgspec.structs import replace
 from stowplan_autoscaling.experiment.wording.answer import answer_of
 from stowplan_autoscaling.experiment.wording.payback import payback_of, undo_step
 from stowplan_autoscaling.results.backtest import Backtest, BacktestFigure
+from stowplan_autoscaling.results.releases import AfterReleases, ReleasedState
 from stowplan_operator.planning import Inputs, Proposal, plan
 from support.edits import proposed
 
@@ -73,6 +74,25 @@ def test_the_history_has_to_show_half_the_saving(smaller_request, totals, outcom
     assert figures in payback.verdict.text.replace("\xa0", " ")
     step = "find out why the nodes stayed" if outcome == "NotKnown" else "keep the change"
     assert undo_step(report, report.review.undo).startswith(step)
+
+
+@pytest.mark.every_case
+@pytest.mark.parametrize(("freed", "recorded", "outcome"), [(3, 560, "NotKnown"), (1, 560, "Paid"), (3, 200, "Paid")])
+def test_a_profile_has_not_paid_while_its_saving_awaits_rollouts(smaller_request, freed, recorded, outcome):
+    """The backtest agrees with the history each time. The second cluster is packed, and was recorded at its peak."""
+    effect = AfterReleases(
+        is_whole_change=True,
+        is_clear=True,
+        freed_nodes=freed,
+        before=ReleasedState(nodes=1, monthly_cost=140),
+        after=ReleasedState(nodes=4, monthly_cost=561),
+    )
+    current, rollback = smaller_request.candidates
+    report = replace(smaller_request, candidates=(current, replace(rollback, after_releases=effect)))
+    report = with_history(report, cost=hourly(recorded, recorded))
+    payback = payback_of(report, report.review.undo)
+    assert payback.outcome == outcome
+    assert payback.step.startswith("restart the workloads" if outcome == "NotKnown" else "keep the change")
 
 
 def test_an_undo_with_a_conflict_is_not_evaluated_but_its_saving_is_told(tmp_path):

@@ -34,6 +34,7 @@ _NO_SCALE_DOWN: Final = (
     "Plan the undo on a history in which the load rises and falls.",
 )
 _WEIGH_PROBLEM: Final = "fix the problem that is named above, or roll the change back and give up its saving"
+_ROLL_OUT: Final = "restart the workloads, since a profile moves no running pod. Then plan the undo on a later history"
 _FIND_KEPT_NODES: Final = "find out why the nodes stayed. `stowplan plan` without a change shows which could go"
 
 
@@ -51,7 +52,8 @@ class Payback(NamedTuple):
 def payback_of(report: ComparisonReport, undo: UndoReport) -> Payback:
     """Return whether the change paid that the report's one candidate rolls back."""
     if not undo.undone:
-        text = "There is no saving to measure: the cluster has none of the edits that this undo rolls back."
+        text = "There is no saving to measure: the cluster has none of the edits that this undo rolls back"
+        text += ", or they were edited since." if undo.changed_since else "."
         outcome = "ChangedSince" if undo.changed_since else "NotApplied"
         return Payback(outcome, Verdict([text], Cell("not applied", "doubtful")))
     report = _as_simulated(report)
@@ -206,9 +208,12 @@ def _measured(report: ComparisonReport, cost: Difference) -> Payback:
     if total is None:
         sentences = f"At the present load, the change {effect}.", "No history confirms that."
         return Payback("MayPay", Verdict(sentences, Cell("may pay", "doubtful")), cost.median)
-    if excess := _unconfirmed(report, total, cost.median):
+    excess, step = _unconfirmed(report, total, cost.median, "those of the backtest"), _FIND_KEPT_NODES
+    if not excess and (packed := _after_awaited_rollouts(report, total)):
+        excess, step = _unconfirmed(report, packed, cost.median, "those after rollouts with the profile"), _ROLL_OUT
+    if excess:
         sentences = "Whether the change paid is not known: the history does not show its saving.", excess
-        return Payback("NotKnown", Verdict(sentences, Cell("not known", "doubtful")), step=_FIND_KEPT_NODES)
+        return Payback("NotKnown", Verdict(sentences, Cell("not known", "doubtful")), step=step)
     return Payback("Paid", Verdict([f"The change paid: it {effect}."], Cell("paid", "good")), cost.median)
 
 
@@ -218,8 +223,22 @@ def _confirming_total(report: ComparisonReport) -> BacktestFigure | None:
     return totals.get("cost") or totals.get("nodeHours")
 
 
-def _unconfirmed(report: ComparisonReport, total: BacktestFigure, saving: float) -> str:
-    """Return both figures if the recorded one exceeds the backtest's by half the monthly saving or more, or else ""."""
+def _after_awaited_rollouts(report: ComparisonReport, total: BacktestFigure) -> BacktestFigure | None:
+    """Return the total with a profile's rehearsed figure, if rollouts have yet to free half the nodes that it saves.
+
+    The backtest has no rollouts, so it agrees with a cluster in which the profile has not moved a pod.
+    """
+    effect = report.candidates[-1].after_releases
+    if report.backtest is None or effect is None or effect.before is None or effect.after is None:
+        return None
+    if not effect.sets_cost or not 0 < effect.after.nodes - effect.before.nodes <= 2 * effect.freed_nodes:
+        return None
+    hourly = effect.before.monthly_cost / HOURS_PER_MONTH if total.name == "cost" else effect.before.nodes
+    return replace(total, predicted=hourly * report.backtest.duration / 3600)
+
+
+def _unconfirmed(report: ComparisonReport, total: BacktestFigure, saving: float, simulated: str) -> str:
+    """Return both figures if the recorded one exceeds the `simulated` by half the monthly saving or more, or ""."""
     assert report.backtest is not None
     excess = total.recorded - total.predicted
     if total.name == "cost":
@@ -231,7 +250,7 @@ def _unconfirmed(report: ComparisonReport, total: BacktestFigure, saving: float)
         # An extra node-hour is taken to cost as much as the average one.
         is_confirmed = excess * _with_change(report) < total.predicted * saving / 2
         recorded, replayed = f"{total.recorded:,.1f} node-hours", f"{total.predicted:,.1f}"
-    return "" if is_confirmed else f"The recorded nodes come to {recorded}, and those of the backtest to {replayed}."
+    return "" if is_confirmed else f"The recorded nodes come to {recorded}, and {simulated} to {replayed}."
 
 
 def _costs(report: ComparisonReport, undo: UndoReport, cost: Difference | None) -> list[str]:
