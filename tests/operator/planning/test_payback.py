@@ -77,9 +77,11 @@ def test_the_history_has_to_show_half_the_saving(smaller_request, totals, outcom
 
 
 @pytest.mark.every_case
-@pytest.mark.parametrize(("freed", "recorded", "outcome"), [(3, 560, "NotKnown"), (1, 560, "Paid"), (3, 200, "Paid")])
+@pytest.mark.parametrize(
+    ("freed", "recorded", "outcome"), [(3, 560, "NotKnown"), (1, 560, "Paid"), (3, 200, "Paid"), (3, 900, "Paid")]
+)
 def test_a_profile_has_not_paid_while_its_saving_awaits_rollouts(smaller_request, freed, recorded, outcome):
-    """The backtest agrees with the history each time. The second cluster is packed, and was recorded at its peak."""
+    """The backtest agrees with the history each time. The second cluster is packed, and the last snapshot is of a night."""
     effect = AfterReleases(
         is_whole_change=True,
         is_clear=True,

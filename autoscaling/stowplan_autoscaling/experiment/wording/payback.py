@@ -233,8 +233,15 @@ def _after_awaited_rollouts(report: ComparisonReport, total: BacktestFigure) -> 
         return None
     if not effect.sets_cost or not 0 < effect.after.nodes - effect.before.nodes <= 2 * effect.freed_nodes:
         return None
-    hourly = effect.before.monthly_cost / HOURS_PER_MONTH if total.name == "cost" else effect.before.nodes
-    return replace(total, predicted=hourly * report.backtest.duration / 3600)
+    hours = report.backtest.duration / 3600
+    packed, unpacked = (
+        hours * (state.monthly_cost / HOURS_PER_MONTH if total.name == "cost" else state.nodes)
+        for state in (effect.before, effect.after)
+    )
+    # Rollouts are rehearsed at the snapshot's replicas, so they say nothing about a window with far more load.
+    if total.recorded > unpacked + (unpacked - packed) / 2:
+        return None
+    return replace(total, predicted=packed)
 
 
 def _unconfirmed(report: ComparisonReport, total: BacktestFigure, saving: float, simulated: str) -> str:
