@@ -81,7 +81,7 @@ def test_the_history_has_to_show_half_the_saving(smaller_request, totals, outcom
     ("freed", "recorded", "outcome"), [(3, 560, "NotKnown"), (1, 560, "Paid"), (3, 200, "Paid"), (3, 900, "Paid")]
 )
 def test_a_profile_has_not_paid_while_its_saving_awaits_rollouts(smaller_request, freed, recorded, outcome):
-    """The backtest agrees with the history each time. The second cluster is packed, and the last snapshot is of a night."""
+    """The backtest agrees with the history each time. The second cluster is packed, and the last has a daily peak."""
     effect = AfterReleases(
         is_whole_change=True,
         is_clear=True,
