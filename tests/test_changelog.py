@@ -4,6 +4,7 @@ import hashlib
 import re
 
 RELEASED = {
+    "0.15.0": "c43436555b70",
     "0.14.0": "e68dae04bb27",
     "0.13.0": "8922e2a8400a",
     "0.12.0": "d5c96f3232c1",
