@@ -160,6 +160,7 @@ def test_the_file_of_the_readme_is_planned_applied_seen_and_undone(rig, reposito
 
         reader.apply(UNDO)
         reader.replace_pods(DEFAULT)
-        assert cluster.kubectl.get("sprof")["items"] == []
+        assert [profile["metadata"]["name"] for profile in cluster.kubectl.get("sprof")["items"]] == ["pack"]
+        assert any(line.startswith("SchedulerProfile pack") for line in undo["byHand"])
         assert list(cluster.kubectl.get("namespace/images")["metadata"]["labels"]) == ["kubernetes.io/metadata.name"]
         assert cluster.kubectl.get("nodepools.karpenter.sh/batch")["spec"]["disruption"]["consolidateAfter"] == "30m"
