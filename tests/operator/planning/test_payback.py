@@ -6,11 +6,13 @@ from pathlib import Path
 import pytest
 from msgspec.structs import replace
 
+from stowplan_autoscaling.drills import Settings
 from stowplan_autoscaling.experiment.wording.answer import answer_of
 from stowplan_autoscaling.experiment.wording.payback import payback_of, undo_step
 from stowplan_autoscaling.results.backtest import Backtest, BacktestFigure
 from stowplan_autoscaling.results.releases import AfterReleases, ReleasedState
-from stowplan_operator.planning import Inputs, Proposal, plan
+from stowplan_operator.planning import Inputs, Proposal, drill, plan
+from support.drill_clusters import Cluster
 from support.edits import proposed
 
 pytestmark = pytest.mark.slow
@@ -138,3 +140,11 @@ def test_the_answer_and_the_patch_name_the_helm_release(tmp_path):
     for folder in ("patches", "undo"):
         patch = tmp_path / "out" / folder / "proposed/deployment_shop_web.yaml"
         assert "in the values of Helm release shop/storefront" in patch.read_text()
+
+
+def test_the_fixes_of_a_drill_name_the_helm_release(tmp_path):
+    cluster = Cluster().deployment("web", 1)
+    cluster.of("Deployment")[0]["metadata"]["annotations"] = {"meta.helm.sh/release-name": "storefront"}
+    report = drill(cluster.write(tmp_path), str(tmp_path / "out"), settings=Settings(kinds=["zone"]))
+    (written,) = report.patches
+    assert written.by_hand == ("make the edit of Deployment shop/web in the values of Helm release shop/storefront",)
