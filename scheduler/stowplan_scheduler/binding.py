@@ -30,7 +30,7 @@ from stowplan_scheduler.framework.status import SKIP, SUCCESS, Code, Status, err
 from stowplan_scheduler.objects import Pod
 from stowplan_scheduler.queue import SECOND, QueuedPodInfo, earlier
 
-from .failure import Failure, refusal, truncated
+from .failure import Failure, plugin_failure, refusal, truncated
 from .failure_handler import FailureHandler
 from .preparations import Preparations, Preparing
 from .releases import Releases
@@ -208,8 +208,7 @@ class Bindings(FailureHandler):
         self._s.queue.done(binding.assumed.uid)
         broken = self._pre_flight(binding)
         if broken is not None:
-            message = f'running PreBind plugin "{broken.plugin}": {broken.message}'
-            self._binding_failed(binding, Failure(rejected=False, message=message), now)
+            self._binding_failed(binding, plugin_failure("PreBind", broken.plugin, broken.message), now)
             return
         self._next_step(binding, now)
 
@@ -239,10 +238,10 @@ class Bindings(FailureHandler):
             self._by_effect[effect_id] = binding
             self._s.emit(Bind(id=effect_id, pod=pod, node_name=node_name, call=call))
             return
-        message = f'running Bind plugin "{status.plugin}": {status.message}'
+        failure = plugin_failure("Bind", status.plugin, status.message)
         if status.is_skip:
-            message = "all bind plugins skipped the pod"
-        self._binding_failed(binding, Failure(rejected=False, message=message), now)
+            failure = Failure(rejected=False, message="all bind plugins skipped the pod")
+        self._binding_failed(binding, failure, now)
 
     def _prepare(self, binding: Binding, effect: PreBind) -> None:
         plugin, uid, pod = binding.profile.plugins[effect.plugin], binding.assumed.uid, binding.pod.info.pod
@@ -279,8 +278,7 @@ class Bindings(FailureHandler):
         if status.is_success:
             self._next_step(preparing.binding, now)
             return
-        message = f'running PreBind plugin "{preparing.plugin}": {status.message}'
-        self._binding_failed(preparing.binding, Failure(rejected=False, message=message), now)
+        self._binding_failed(preparing.binding, plugin_failure("PreBind", preparing.plugin, status.message), now)
 
     def _choose_binder(self, binding: Binding) -> Status:
         """The answer of the first Bind plugin that does not skip the pod, with its name."""
@@ -305,7 +303,8 @@ class Bindings(FailureHandler):
             self._extender_ignored(binding.call, outcome.message)
             self._next_step(binding, now)
         elif not outcome.is_done:
-            self._binding_failed(binding, Failure(rejected=False, message=outcome.message), now)
+            source = binding.call.error_source if outcome.from_extender and binding.call is not None else None
+            self._binding_failed(binding, Failure(rejected=False, message=outcome.message, error_source=source), now)
         elif binding.is_binding:
             self._bound(binding, now)
         else:

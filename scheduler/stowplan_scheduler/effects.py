@@ -11,6 +11,7 @@ from typing import TYPE_CHECKING
 
 import msgspec
 
+from stowplan_scheduler.framework.status import ErrorSource
 from stowplan_scheduler.objects import PersistentVolume, PersistentVolumeClaim, Pod, ResourceClaim
 from stowplan_scheduler.objects.devices import AllocationResult
 
@@ -161,6 +162,8 @@ class AttemptFailed(Effect, frozen=True, kw_only=True):
     pending_plugins: tuple[str, ...]
     nominated_node: str | None
     attempt: int
+    error_source: ErrorSource | None = None
+    """The plugin or the extender whose error failed the attempt, if one did."""
 
 
 class Observe(Effect, frozen=True, kw_only=True):

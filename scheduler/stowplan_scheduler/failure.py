@@ -9,8 +9,9 @@ from functools import lru_cache
 
 import msgspec
 
+from stowplan_scheduler.framework.blame import plugin_error
 from stowplan_scheduler.framework.diagnosis import Diagnosis
-from stowplan_scheduler.framework.status import Code, Status
+from stowplan_scheduler.framework.status import Code, ErrorSource, Status
 from stowplan_scheduler.objects import PodCondition
 
 NOTE_LIMIT = 1024
@@ -27,6 +28,7 @@ class Failure(msgspec.Struct, frozen=True):
     plugins: frozenset[str] = frozenset()
     pending: frozenset[str] = frozenset()
     nominated_node: str | None = CLEAR
+    error_source: ErrorSource | None = None
 
 
 def truncated(note: str) -> str:
@@ -40,7 +42,7 @@ def truncated(note: str) -> str:
     return data[: NOTE_LIMIT - len(suffix)].decode(errors="ignore") + suffix
 
 
-def fit_failure(diagnosis: Diagnosis, nominated: str | None) -> Failure:
+def fit_failure(diagnosis: Diagnosis, nominated: str | None, error_source: ErrorSource | None = None) -> Failure:
     """No node fits the pod; `nominated` is what PostFilter says of its nomination."""
     return Failure(
         rejected=True,
@@ -48,13 +50,29 @@ def fit_failure(diagnosis: Diagnosis, nominated: str | None) -> Failure:
         plugins=diagnosis.unschedulable_plugins,
         pending=diagnosis.pending_plugins,
         nominated_node=nominated,
+        error_source=error_source,
     )
+
+
+def plugin_failure(point: str, plugin: str, message: str) -> Failure:
+    """Return the failure for a plugin's error at an extension point from Reserve on."""
+    text = f'running {point} plugin "{plugin}": {message}'
+    return Failure(rejected=False, message=text, error_source=ErrorSource(plugin))
+
+
+def exception_failure(exception: Exception) -> Failure:
+    """Return the failure for an exception in a cycle. It names the third-party plugin that raised it."""
+    error = plugin_error(exception)
+    if error is None:
+        return Failure(rejected=False, message=f"{type(exception).__name__}: {exception}")
+    message = f'plugin "{error.plugin}" failed with {error.cause}'
+    return Failure(rejected=False, message=message, error_source=ErrorSource(error.plugin))
 
 
 def refusal(status: Status, point: str) -> Failure:
     """A rejection in Reserve or Permit reads like one by the only node there is; anything else is an error."""
     if not status.is_rejected:
-        return Failure(rejected=False, message=f'running {point} plugin "{status.plugin}": {status.message}')
+        return plugin_failure(point, status.plugin, status.message)
     texts = sorted(f"1 {reason}" for reason in status.reasons)
     pending = status.code is Code.PENDING
     plugins = frozenset((status.plugin,)) if status.plugin else frozenset()

@@ -54,6 +54,7 @@ class FailureHandler:
                 pending_plugins=in_order(failure.pending),
                 nominated_node=failure.nominated_node,
                 attempt=pod.attempts,
+                error_source=failure.error_source,
             )
         )
         pod.clear_rejectors()

@@ -10,8 +10,11 @@ from scheduler.third_party_world import CALLS, RECORDERS, SECOND, Classes, World
 from stowplan_scheduler.config import ConfigurationError, RawArgs, load_configuration
 from stowplan_scheduler.effects import AttemptFailed, Bind, Outcome, Result
 from stowplan_scheduler.events import EffectDone, TimerFired
+from stowplan_scheduler.framework.blame import plugin_error
 from stowplan_scheduler.framework.cluster_event import EventRegistration
 from stowplan_scheduler.framework.handle import PluginHandle
+from stowplan_scheduler.framework.interface import PerNodeFilter, PerNodeScore, ReservePlugin
+from stowplan_scheduler.framework.status import SUCCESS, ErrorSource, error
 from stowplan_scheduler.profiles import plugin_traits
 from stowplan_scheduler.queue import Place
 from support.builders import node, pod
@@ -61,7 +64,9 @@ def test_a_plugin_that_raises_takes_neither_the_pod_nor_its_room(point: str, mon
     assert [call for call in CALLS if "unreserve" in call] == ["Third unreserve n", "First unreserve n"]
     world.now += 2 * SECOND
     effects = scheduler.receive(TimerFired(), world.now)
-    assert [failed.message for failed in of_kind(effects, AttemptFailed)] == [MISTAKE]
+    assert [failed.message for failed in of_kind(effects, AttemptFailed)] == [
+        f'plugin "BreaksAt" failed with {MISTAKE}'
+    ]
     assert [bind.node_name for bind in of_kind(world.cycle(), Bind)] == ["n"]
 
 
@@ -154,3 +159,60 @@ def test_a_plugin_that_cannot_be_made_is_a_mistake_of_the_configuration(where: s
     with pytest.raises(ConfigurationError, match=f"plugin \"BreaksAt\": .*KeyError: '{where}'"):
         world.scheduler.reconfigure(bad, world.now)
     assert world.place(pod("p")) == "n"
+
+
+class Faulty(PerNodeFilter, PerNodeScore, ReservePlugin):
+    """Makes the mistake that its args name."""
+
+    name = "Faulty"
+
+    def __init__(self, args, handle):
+        super().__init__()
+        self.mistake, self.handle = args.value["mistake"], handle
+
+    def filter_node(self, state, node):
+        return error("cannot tell") if self.mistake == "filter" else SUCCESS
+
+    def score_node(self, state, node):
+        if self.mistake == "label":
+            return node.node.metadata.labels["tier"]
+        return 101 if self.mistake == "range" else 0
+
+    def reserve(self, state, pod, node_name):
+        assert self.handle.pod_lister(pod.key).key == pod.key
+        return {"reserve": error("no ledger"), "return": None}.get(self.mistake, SUCCESS)
+
+    def unreserve(self, state, pod, node_name):
+        pass
+
+
+def faulty_world(mistake):
+    raw = configured("Faulty")
+    raw["profiles"][0]["pluginConfig"] = [{"name": "Faulty", "args": {"mistake": mistake}}]
+    return World({"Faulty": Faulty}, [node("a").build(), node("b").build()], raw)
+
+
+@pytest.mark.parametrize("mistake", ["filter", "label", "range", "reserve", "return"])
+def test_an_attempt_that_a_plugin_fails_names_it(mistake):
+    world = faulty_world(mistake)
+    world.tell(pod("p").build())
+    try:
+        effects = world.cycle()
+    except (KeyError, AttributeError):
+        effects = world.scheduler.receive(TimerFired(), world.now)
+    (failed,) = of_kind(effects, AttemptFailed)
+    assert failed.error_source == ErrorSource("Faulty")
+    assert '"Faulty"' in failed.message
+
+
+def test_a_plugin_can_look_up_pods():
+    assert faulty_world("none").place(pod("p")) == "a"
+
+
+def test_an_exception_of_an_in_tree_plugin_is_no_error_of_a_third_party(monkeypatch):
+    world = faulty_world("none")
+    binder = world.scheduler.profiles["default-scheduler"].plugins["DefaultBinder"]
+    monkeypatch.setattr(type(binder), "bind", lambda self, *_: {}["ours"])
+    with pytest.raises(KeyError, match="ours") as raised:
+        world.place(pod("p"))
+    assert plugin_error(raised.value) is None

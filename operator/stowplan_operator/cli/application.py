@@ -160,7 +160,12 @@ def explaining_crashes() -> Iterator[None]:
     except MemoryError:
         Failure("out of memory; the command has no result").show()
         sys.exit(Failure.exit_code)
-    except Exception:  # noqa: BLE001 - the program ends here
+    except Exception as failure:  # noqa: BLE001 - the program ends here
+        from stowplan_scheduler.framework.blame import plugin_error
+
+        if error := plugin_error(failure):
+            Failure(str(error)).show()
+            sys.exit(Failure.exit_code)
         traceback.print_exc()
         Failure(
             f"this is a bug in Stowplan {__version__}, and no verdict on your cluster or your change. "

@@ -27,7 +27,7 @@ import msgspec
 from stowplan_operator.garbage import relax_collector
 from stowplan_operator.tether import tether_to
 
-from .messages import PROGRESS, Outcome, Request, RunError, decode_request, out_of_memory, out_of_time
+from .messages import PROGRESS, RUN_FAILED, Outcome, Request, RunError, decode_request, out_of_memory, out_of_time
 from .progress import Tracker
 
 _SEND_ATTEMPTS: Final = 5
@@ -67,6 +67,10 @@ def run_limited(request: Request, folder: Path | None, tell: Callable[[str], Non
             # Python raises SystemError if it has no memory left to pass a MemoryError on.
             if isinstance(error, MemoryError | SystemError) or any(text in str(error) for text in _NO_MEMORY):
                 return out_of_memory(request.memory).outcome
+            from stowplan_scheduler.framework.blame import plugin_error
+
+            if of_plugin := plugin_error(error):
+                return RunError(RUN_FAILED, str(of_plugin)).outcome
             raise
 
 

@@ -74,7 +74,7 @@ class Shadows:
     def _build(self, configuration: KubeSchedulerConfiguration) -> dict[str, Profile]:
         return build_profiles(
             configuration,
-            PluginHandle(self._scheduler.stores),
+            PluginHandle(self._scheduler.stores, self._scheduler.pods.of_key),
             third_party=self._third_party,
             make_memo=lambda: Memo(max_bytes=MEMO_BYTES_PER_PROFILE),
         )

@@ -14,6 +14,7 @@ from numpy.typing import NDArray
 
 from stowplan_scheduler.cache.node_view import NodeView
 from stowplan_scheduler.extender import interested_in
+from stowplan_scheduler.failure import exception_failure
 from stowplan_scheduler.framework.cycle_state import CycleState
 from stowplan_scheduler.framework.refusal import Refusal, why_refused
 from stowplan_scheduler.framework.runtime import Decision, FitFailure, Profile
@@ -79,7 +80,7 @@ class Shadow:
         try:
             self._judge(self._prepared(pod), node_name)
         except Exception as error:  # noqa: BLE001 - whatever a plugin of a shadow does, other pods must be placed
-            self._count_failure(pod, f"a plugin failed: {error}")
+            self._count_failure(pod, exception_failure(error).message)
 
     def rejected(self, pod: Pod) -> None:
         """Count a pod that the other scheduler left Pending, if the profile finds a node that the control refuses."""
@@ -92,7 +93,7 @@ class Shadow:
                 self.report.would_fit += 1
                 self._note_refusal("wouldFit", pod, result.node_name, refusal)
         except Exception as error:  # noqa: BLE001 - as above
-            self._count_failure(pod, f"a plugin failed: {error}")
+            self._count_failure(pod, exception_failure(error).message)
 
     def _judge(self, info: PodInfo, real_node: str) -> None:
         report, pod = self.report, info.pod

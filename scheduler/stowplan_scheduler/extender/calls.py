@@ -13,6 +13,7 @@ import msgspec
 
 from stowplan_scheduler.config import DEFAULT_EXTENDER_TIMEOUT, Extender
 from stowplan_scheduler.effects import DONE, Outcome, Result
+from stowplan_scheduler.framework.status import ErrorSource
 from stowplan_scheduler.objects import Node, Pod
 
 from .replies import ExtenderError, read_bind
@@ -99,6 +100,11 @@ class ExtenderCall(msgspec.Struct, frozen=True):
         except ExtenderError as error:
             return _failed(str(error))
         return DONE
+
+    @property
+    def error_source(self) -> ErrorSource:
+        """Return the extender as the source of an error."""
+        return ErrorSource(self.extender.url_prefix, is_extender=True)
 
     def no_reply(self, why: str) -> Outcome:
         """The effect's outcome when there was no usable HTTP reply."""

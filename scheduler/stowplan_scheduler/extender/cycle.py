@@ -161,7 +161,7 @@ class ExtendedCycle:
                 rows = self._survivors(call, rows, body_of(outcome))
             except ExtenderError as error:
                 if not extender.ignorable:
-                    raise SchedulingError(str(error)) from None
+                    raise SchedulingError(str(error), source=call.error_source) from None
                 self._ignored(call, str(error))
         return rows
 

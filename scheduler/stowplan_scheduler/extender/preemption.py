@@ -39,7 +39,7 @@ def trimmed(
             ]
         except ExtenderError as error:
             if not extender.ignorable:
-                return PostFilterResult(preemption_status(Code.ERROR, str(error)))
+                return PostFilterResult(preemption_status(Code.ERROR, str(error)), error_source=call.error_source)
             ignored(call, str(error))
             continue
         # The order of a JSON object means nothing, so it must not break ties.

@@ -17,7 +17,7 @@ from stowplan_scheduler.cache.node_table import Int32s
 
 from .interface import ReasonTable
 from .memo import REASON_BITS
-from .status import SUCCESS, Code, Status
+from .status import SUCCESS, Code, ErrorSource, Status
 
 NO_NODES = "no nodes available to schedule pods"
 
@@ -210,6 +210,11 @@ class SchedulingError(Exception):
     """
 
     next_start: int | None = None
+
+    def __init__(self, *args: object, source: ErrorSource | None = None) -> None:
+        """`source` is the plugin or the extender that broke, if one did."""
+        super().__init__(*args)
+        self.source = source
 
 
 class FitError(Exception):

@@ -29,7 +29,7 @@ import numpy as np
 from numpy.typing import NDArray
 
 from .cluster_event import EventRegistration
-from .status import SUCCESS, Code, Status
+from .status import SUCCESS, Code, ErrorSource, Status
 
 if TYPE_CHECKING:
     from stowplan_scheduler.cache.node_info import NodeInfo
@@ -206,12 +206,14 @@ class PostFilterResult(msgspec.Struct, frozen=True):
 
     `nominated_node`: None keeps the nomination the pod has, "" takes it away, a name replaces it. `victims` are to be
     deleted, the most important first. `candidates`: all that the node was chosen from; extenders may trim them.
+    `error_source` is the extender that failed to do so.
     """
 
     status: Status
     nominated_node: str | None = None
     victims: tuple[PodInfo, ...] = ()
     candidates: Sequence[Candidate] = ()
+    error_source: ErrorSource | None = None
 
 
 class PostFilterPlugin(Plugin):

@@ -40,7 +40,7 @@ from .plan import Plan, Planner
 from .scoring import score_failure, total_scores
 from .search import Found, Nominations, RowArray, Search, nodes_to_find, none_of
 from .selection import HeapOrder, Rng, TieBreak, choose
-from .status import SUCCESS, Code, Status, unresolvable
+from .status import SUCCESS, Code, ErrorSource, Status, unresolvable
 
 if TYPE_CHECKING:
     from stowplan_scheduler.config import EffectiveProfile
@@ -91,7 +91,9 @@ class RuleBroke(SchedulingError):  # noqa: N818 - says what happened
     """A filter rule failed on the node in `row` for another reason than the pod's not fitting there."""
 
     def __init__(self, status: Status, row: int) -> None:
-        super().__init__(f'running "{status.plugin}" filter plugin: {status.message}')
+        super().__init__(
+            f'running "{status.plugin}" filter plugin: {status.message}', source=ErrorSource(status.plugin)
+        )
         self.row = row
 
 
@@ -182,7 +184,8 @@ class Profile:
                 if status.code is Code.UNSCHEDULABLE:
                     rejected = status.of(plugin.name)
                     continue
-                raise SchedulingError(f'running PreFilter plugin "{plugin.name}": {status.message}')
+                message = f'running PreFilter plugin "{plugin.name}": {status.message}'
+                raise SchedulingError(message, source=ErrorSource(plugin.name))
             if result.node_names is None:
                 continue
             restricting.append(plugin.name)

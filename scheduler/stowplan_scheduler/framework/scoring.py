@@ -19,7 +19,7 @@ from stowplan_scheduler.cache.node_view import NodeView
 from .diagnosis import SchedulingError
 from .interface import MAX_NODE_SCORE, Scores
 from .memo import NodeScores
-from .status import Status
+from .status import ErrorSource, Status
 
 if TYPE_CHECKING:
     from .cluster import Cluster
@@ -150,7 +150,9 @@ def _normalized(plugin: ScorePlugin, state: object, raw: Scores, view: NodeView)
     if scores.dtype.kind != "i":
         # A float may be NaN, and compares with nothing.
         text = f'plugin "{plugin.name}" returns scores of type {scores.dtype}, they must be int64'
-        raise SchedulingError(f"applying score defaultWeights on Score plugins: {text}")
+        raise SchedulingError(
+            f"applying score defaultWeights on Score plugins: {text}", source=ErrorSource(plugin.name)
+        )
     if len(scores):
         lowest, highest = np.minimum.reduce(scores), np.maximum.reduce(scores)
         if lowest < 0 or highest > MAX_NODE_SCORE:
@@ -160,8 +162,10 @@ def _normalized(plugin: ScorePlugin, state: object, raw: Scores, view: NodeView)
 
 def _out_of_range(plugin: str, score: int) -> SchedulingError:
     text = f'plugin "{plugin}" returns an invalid score {score}, it should in the range of [0, 100]'
-    return SchedulingError(f"applying score defaultWeights on Score plugins: {text} after normalizing")
+    message = f"applying score defaultWeights on Score plugins: {text} after normalizing"
+    return SchedulingError(message, source=ErrorSource(plugin))
 
 
 def _pre_score_error(status: Status) -> SchedulingError:
-    return SchedulingError(f'running PreScore plugin "{status.plugin}": {status.message}')
+    message = f'running PreScore plugin "{status.plugin}": {status.message}'
+    return SchedulingError(message, source=ErrorSource(status.plugin))

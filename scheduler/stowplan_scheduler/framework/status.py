@@ -51,6 +51,13 @@ _LABELS = {
 _REJECTED = frozenset({Code.UNSCHEDULABLE, Code.UNSCHEDULABLE_AND_UNRESOLVABLE, Code.PENDING})
 
 
+class ErrorSource(msgspec.Struct, frozen=True):
+    """The plugin or the extender that failed with an error. An extender's name is its URL prefix."""
+
+    name: str
+    is_extender: bool = False
+
+
 class Status(msgspec.Struct, frozen=True):
     """A code, its reasons, and the plugin that gave it ("" until the runtime fills it in)."""
 

@@ -110,7 +110,8 @@ def test_a_plugin_that_breaks_costs_its_pod_an_attempt_and_nobody_else() -> None
     assert [str(failure) for failure in failures] == ["as plugins do"]
     condition = the(PatchPod, requests).condition
     assert condition is not None
-    assert (condition.reason, condition.message) == ("SchedulerError", "ZeroDivisionError: as plugins do")
+    assert condition.reason == "SchedulerError"
+    assert condition.message == 'plugin "Broken" failed with ZeroDivisionError: as plugins do'
     assert machine.pending()["backoff"] == 1
 
 

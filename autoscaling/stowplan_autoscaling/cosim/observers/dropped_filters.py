@@ -30,7 +30,7 @@ class FilterWatch:
 
     def __init__(self, world: World, book: PodBook, scheduler: Scheduler, dropped: DroppedFilters) -> None:
         self._book, self._cluster, self._old_names = book, scheduler.cluster, dropped.old_profiles
-        handle = PluginHandle(scheduler.stores)
+        handle = PluginHandle(scheduler.stores, scheduler.pods.of_key)
         self._old = build_profiles(dropped.scheduler, handle, third_party=world.simulation.third_party)
         self._filters = {
             (old, new): _of_lost_filters(old, new) for old in self._old.values() for new in scheduler.profiles.values()

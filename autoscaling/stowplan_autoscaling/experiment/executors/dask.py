@@ -26,7 +26,7 @@ from stowplan_autoscaling.results.records import SUMMARY_FILE
 from stowplan_scheduler import __version__
 
 from .cell import FAILED, Cell, CellResult, folder_of, run_cell
-from .executor import Done, ExecutorError, Listener, Load, WorkerLostError
+from .executor import Done, ExecutorError, Listener, Load, WorkerLostError, sendable
 
 SCHEMES: Final = ("dask", "tcp", "tls")
 
@@ -246,7 +246,10 @@ def run_remotely(message: bytes, version: str, token: str) -> tuple[CellResult, 
     loaded = pickle.loads(zlib.decompress(message))  # noqa: S301 - whoever may submit tasks may run any code anyhow
     with TemporaryDirectory(prefix="stowplan-") as scratch:
         folder = str(Path(scratch, "run"))
-        result = run_cell(loaded, folder, stop=_Wanted(token).is_over)
+        try:
+            result = run_cell(loaded, folder, stop=_Wanted(token).is_over)
+        except Exception as error:  # noqa: BLE001 - the client raises it
+            raise sendable(error) from None
         return result, _packed(Path(folder))
 
 

@@ -7,6 +7,8 @@ import traceback
 from collections.abc import Callable, Generator, Sequence
 from typing import TYPE_CHECKING, NamedTuple, Protocol
 
+from stowplan_scheduler.framework.blame import plugin_error
+
 from .cell import Cell, CellResult
 
 if TYPE_CHECKING:
@@ -31,6 +33,7 @@ class ExecutorError(RuntimeError):
 def sendable(error: Exception) -> Exception:
     """Return a worker's error in a form that its parent can receive and raise, with the traceback as a note."""
     frames = "".join(traceback.format_exception(error)).rstrip()
+    error = plugin_error(error) or error
     try:
         pickle.loads(pickle.dumps(error))  # noqa: S301 - its own bytes
     except Exception:  # noqa: BLE001 - pickle raises whatever the class does
