@@ -81,6 +81,20 @@ def test_the_status_says_that_pods_are_too_large_for_the_types():
     assert "too large" in world.report().note
 
 
+@pytest.mark.parametrize(
+    ("requests", "note"),
+    [
+        ({GPU: "1", "nvidia.com/gpumem": "6000"}, "request nvidia.com/gpumem, which none of its instance types offers"),
+        ({GPU: "11"}, "are too large for its instance types (see spec.machines)"),
+    ],
+)
+def test_the_status_names_a_resource_that_no_node_offers(requests, note):
+    world = advised([{}, {"amounts": {GPU: "10"}}])
+    world.workload("train", 1, initContainers=[{"name": "load", "image": "app", "resources": {"requests": requests}}])
+    assert figures_of(world).add == 0
+    assert [said for said in world.report().note.split("; ") if "Pending" in said] == [f"some Pending pods {note}"]
+
+
 def test_the_zones_share_the_maximum_and_the_event_names_it():
     world = advised([SMALL] * 3, max=8)
     for zone in ZONES:

@@ -45,6 +45,8 @@ class PoolState:
         self.unlike_spec = ""
         """In mode Scale, why a node like the peers refuses a Pending pod that the spec's node would take."""
         self.has_too_large_pods = False
+        self.unoffered_resources: set[str] = set()
+        """The extended resources that Pending pods request, and that no new node of the pool would have."""
         self._registered: Counter[str | None] = Counter()
         self._used: Counter[str] = Counter()
 
