@@ -46,8 +46,11 @@ class _Ranking:
     rows: NDArray[np.intp]
     totals: Scores
 
+    def best_rows(self) -> set[int]:
+        return set(self.rows[self.totals == self.totals.max(initial=0)].tolist())
+
     def is_best(self, row: int) -> bool:
-        return row in self.rows and row in self.rows[self.totals == self.totals.max()]
+        return row in self.best_rows()
 
     def prefers_most_to(self, row: int) -> bool:
         """Return whether the node is in the worse half. Another sample or version gives one near the top."""
@@ -138,7 +141,7 @@ class Shadow:
         if forbidding or excluding:
             self._count_placement(info, decision.row, real_row)
             return
-        if decision.ties > 1 and self._ranking(self.profile, info, start).is_best(real_row):
+        if decision.ties > 1 and self._is_harmless_tie(info, real_row, start):
             report.tied += 1
             self._count_placement(info, decision.row, real_row)
             return
@@ -149,6 +152,14 @@ class Shadow:
             self._note("unexplained", info.pod, f"both prefer {decision.node_name}", real_node)
         else:
             self._count_placement(info, decision.row, real_row)
+
+    def _is_harmless_tie(self, info: PodInfo, real_row: int, start: int) -> bool:
+        """Return whether the profile ranks the real node best, and no node that the control would avoid."""
+        own = self._ranking(self.profile, info, start)
+        if not own.is_best(real_row):
+            return False
+        # The profiles may sample different nodes, so the control ranks the profile's sample.
+        return own.best_rows() <= self._ranking(self._control, info, 0, among=own.rows).best_rows()
 
     # ---- asking the profile and the control ------------------------------------------------------
 
@@ -184,14 +195,17 @@ class Shadow:
             return None
         return refusal
 
-    def _ranking(self, profile: Profile, info: PodInfo, start: int) -> _Ranking:
+    def _ranking(self, profile: Profile, info: PodInfo, start: int, among: NDArray[np.intp] | None = None) -> _Ranking:
         cluster = self._scheduler.cluster
         search, outcome = profile.search(info, CycleState(), cluster, self._scheduler)
         candidates, size = None, cluster.table.size
         if outcome.node_names is not None:
             rows = sorted(cluster.table.row_of[name] for name in outcome.node_names if name in cluster.table.row_of)
             candidates, size = np.array(rows, np.intp), len(rows)
-        view = NodeView(cluster.table, search.find(candidates, start, nodes_to_find(size, profile.percentage)).rows)
+        wanted = nodes_to_find(size, profile.percentage)
+        if among is not None:
+            candidates, wanted = np.sort(among), len(among)
+        view = NodeView(cluster.table, search.find(candidates, start, wanted).rows)
         totals = total_scores(search.plan, info, cluster, view) if view.size else np.zeros(0, np.int64)
         return _Ranking(view.row_numbers(), totals)
 

@@ -17,7 +17,7 @@ class ShadowReport(msgspec.Struct, rename="camel"):
     agreed: int = 0
     """The same node."""
     tied: int = 0
-    """Another node, to which the shadow gives the total of the real one."""
+    """Another node. The shadow ranks the real one best too, and no node that the default profile does not."""
     would_not_fit: int = 0
     """The shadow would have left the pod pending."""
     would_fit: int = 0

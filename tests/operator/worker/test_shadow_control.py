@@ -11,10 +11,12 @@ from stowplan_operator.worker.requests import BindPod
 from stowplan_operator.worker.settings import MachineSettings, Mode
 from stowplan_scheduler.config import load_configuration
 from stowplan_scheduler.objects import PodCondition
-from support.builders import node, pod
+from stowplan_scheduler.versions import KubernetesVersion
+from support.builders import node, pod, selector
 from support.machines import CONFIG, Desk, profile, settings, the
 
 REAL = "default-scheduler"
+HOSTNAME = "kubernetes.io/hostname"
 PACK = {"pluginConfig": [{"name": "NodeResourcesFit", "args": {"scoringStrategy": {"type": "MostAllocated"}}}]}
 
 
@@ -47,8 +49,8 @@ def nominated(made, node_name):
 
 
 class Watching(Desk):
-    def __init__(self, spec, *nodes):
-        configuration = load_configuration({**CONFIG, "profiles": [{"schedulerName": "trial", **spec}]})
+    def __init__(self, spec, *nodes, **more):
+        configuration = load_configuration({**CONFIG, "profiles": [{"schedulerName": "trial", **spec}]}, **more)
         given = MachineSettings(configuration=configuration, profiles=(profile("trial", Mode.SHADOW),))
         super().__init__(*(builder.build() for builder in nodes), given=given)
 
@@ -122,6 +124,18 @@ def test_the_nomination_of_a_pod_that_waits_for_its_volume_is_ignored(made):
     desk.see(made)
     desk.bind(nominated(made, "large"), "large")
     assert (desk.figures["different"], desk.figures["wouldNotFit"]) == (1, 0)
+
+
+@pytest.mark.parametrize(("spec", "tied"), [({}, 6), (without("PodTopologySpread", "score"), 1)])
+def test_a_tie_agrees_only_if_the_default_profile_has_it_too(spec, tied):
+    """Without the spread, tiny replicas leave all nodes tied, so the profile could put them all on one."""
+    nodes = (sized(f"n{number}", 16).labels(**{HOSTNAME: f"n{number}"}) for number in range(7))
+    desk = Watching(spec, *nodes, kubernetes=KubernetesVersion(34))
+    for number in range(6):
+        replica = pod(f"p{number}").req(cpu="10m").scheduler(REAL).labels(app="web")
+        desk.bind(replica.spread(HOSTNAME, selector(app="web"), soft=True).build(), f"n{number + 1}")
+    assert (desk.figures["tied"], desk.figures["placed"]) == (tied, 6)
+    assert ("run stowplan plan" in desk.summary) == (tied < 6)
 
 
 def beside(strategy, spec, count):
