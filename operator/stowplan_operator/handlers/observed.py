@@ -109,6 +109,8 @@ class WorkerReport:
     """Why preemption has backed off, by name of the profile."""
     work: Mapping[str, ProfileWork] = field(default_factory=dict)
     """What each profile has placed, by schedulerName. Only a leader counts that."""
+    failing_extensions: Mapping[str, str] = field(default_factory=dict)
+    """Which extender or third-party plugin keeps failing, and how, by name of the profile."""
 
 
 def heard(report: WorkerReport, status: object) -> WorkerReport:
@@ -139,6 +141,9 @@ def heard(report: WorkerReport, status: object) -> WorkerReport:
         watch_failure=text(found.get("watchFailure")),
         contested={text(entry.get("profile")): why for entry in profiles if (why := text(entry.get("contested")))},
         work=_work(found.get("work")),
+        failing_extensions={
+            text(entry.get("profile")): why for entry in profiles if (why := text(entry.get("failingExtension")))
+        },
     )
 
 

@@ -62,12 +62,14 @@ class Interpreter:
         *,
         on_ahead: Callable[[Pod, int], None],
         on_observe: Callable[[Observe], None] | None,
+        on_attempt_failed: Callable[[AttemptFailed, int], None] | None = None,
     ) -> None:
         """Nothing under way. `limit`: binds, and other writes, in flight at most."""
         self._scheduler = scheduler
         self._story = story
         self._ahead = on_ahead
         self._observe = on_observe
+        self._attempt_failed = on_attempt_failed
         self._request_id = 0
         self._out: list[Request] = []
         self.bindings = Bindings(limit, self._next_id, self._send, scheduler.pods.of_uid)
@@ -188,6 +190,8 @@ class Interpreter:
                 self._patch(effect, now)
             case AttemptFailed():
                 self._tell_attempt(effect, now)
+                if self._attempt_failed is not None:
+                    self._attempt_failed(effect, now)
             case DeleteVictim():
                 return self._evict(effect, now)
             case PreBind():

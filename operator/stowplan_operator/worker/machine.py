@@ -33,6 +33,7 @@ from stowplan_scheduler.queue import Place, earlier
 from stowplan_scheduler.resources import is_resize_deferred
 from stowplan_scheduler.scheduler import Scheduler
 
+from .extension_errors import ExtensionErrors
 from .head_start import HeadStart
 from .interpreter import Interpreter, place_of
 from .other_schedulers import OtherSchedulers
@@ -106,12 +107,14 @@ class WorkerMachine:
         """Pods of which a read showed more than the watch: UID to resource version."""
         self._failure = on_failure
         self._story = Teller(on_story, settings.profiles)
+        self._errors = ExtensionErrors(self.scheduler, third_party or ())
         self._interpreter = Interpreter(
             self.scheduler,
             settings.max_binds_in_flight,
             self._story,
             on_ahead=self._saw_ahead,
             on_observe=on_observe,
+            on_attempt_failed=self._errors.attempt_failed,
         )
         self._shadows = Shadows(settings, self.scheduler, third_party, start)
         self._head_start = HeadStart(self.scheduler, _names(settings))
@@ -211,6 +214,10 @@ class WorkerMachine:
         """Why preemption has backed off, by scheduler name of the profiles for which it has."""
         return self._others.contested()
 
+    def failing_extensions(self) -> dict[str, str]:
+        """Return which extender or third-party plugin keeps failing, and how, by scheduler name."""
+        return self._errors.failing()
+
     @property
     def node_count(self) -> int:
         """Nodes that are known."""
@@ -302,6 +309,7 @@ class WorkerMachine:
     def follow(self, now: int) -> list[Request]:
         """The Lease is lost, or given back. Nothing new leaves; what is in flight may still be answered."""
         self._interpreter.follow(now)
+        self._errors.keep_only(())
         return self._flush(now)
 
     def drain(self, now: int) -> list[Request]:
@@ -316,6 +324,8 @@ class WorkerMachine:
         """
         shadows = self._shadows.rebuilt(settings, now)
         effects = self.scheduler.reconfigure(_core_configuration(settings), now)
+        unchanged = set(settings.profiles) & set(self.settings.profiles)
+        self._errors.keep_only({profile.scheduler_name for profile in unchanged})
         self.settings = settings
         self._shadows = shadows
         self._story.profiles(settings.profiles)
@@ -340,6 +350,7 @@ class WorkerMachine:
         if new is None or new.is_terminal:
             self._pending.pop(uid, None)
             self._shadows.forget(pod)
+            self._errors.pod_left(pod)
             if self._story.knows(pod):
                 self._story.tell(Moment.GONE, pod, now, self.epoch)
             self._others.pod_gone(uid, now)
@@ -374,8 +385,11 @@ class WorkerMachine:
         if not pod.spec.node_name:
             is_new = uid not in self._pending
             self._pending[uid] = pod.spec.scheduler_name
+            if pod.metadata.deletion_timestamp:
+                self._errors.pod_left(pod)
         elif self._pending.pop(uid, None) is not None:
             self._interpreter.writes.forget(uid)
+            self._errors.pod_bound(pod)
             if self._story.knows(pod):
                 self._story.tell(Moment.SEEN_BOUND, pod, now, self.epoch, node=pod.spec.node_name)
         known = self.scheduler.pods.of_uid(uid)

@@ -92,6 +92,7 @@ class WorkerStates:
         """/status: what the operator and people want to know."""
         machine = self._machine
         pending_of, contested = machine.pending_of(), machine.contested()
+        failing = machine.failing_extensions()
         return {
             "name": self._name,
             "identity": self._identity,
@@ -112,6 +113,7 @@ class WorkerStates:
                     "mode": profile.mode,
                     "pending": pending_of.get(profile.scheduler_name, 0),
                     "contested": contested.get(profile.scheduler_name, ""),
+                    "failingExtension": failing.get(profile.scheduler_name, ""),
                 }
                 for profile in self._file.current.profiles
             ],

@@ -30,3 +30,21 @@ def test_a_shutdown_stops_child_groups_until_the_next_operators_worker_is_ready(
     assert cluster.status("dense")["running"]["mode"] == "Stopped"
     cluster.settle()
     assert cluster.status("dense")["running"]["mode"] == "Active"
+
+
+def test_a_failing_extender_degrades_only_its_generation_and_stops_no_routing():
+    failing = {"failing_extensions": {"dense": "extender https://gpu has returned errors"}}
+    cluster = Cluster(profile(), profile("plain"))
+    cluster.settle()
+    cluster.step(cluster.reports(**failing))
+    assert {"Ready=True/Ready@1", "Degraded=True/ExtensionFailing@1"} <= set(cluster.shown("dense").split())
+    assert cluster.condition("dense", "Degraded")["message"] == "extender https://gpu has returned errors"
+    assert cluster.status("dense")["running"]["mode"] == "Active"
+    assert "Degraded=False" in cluster.shown("plain")
+    # Argo CD fails the sync of a correction if the first status of its generation is Degraded.
+    cluster.edit("dense", percentageOfNodesToScore=50)
+    cluster.step(cluster.reports(**failing))
+    assert {"Ready=False/WorkersChanging@2", "Degraded=False/AsExpected@2"} <= set(cluster.shown("dense").split())
+    cluster.workers_read()
+    cluster.step(cluster.reports(**failing))
+    assert "Degraded=True/ExtensionFailing@2" in cluster.shown("dense")

@@ -22,6 +22,7 @@ from typing import Any, Final
 from stowplan_operator.handlers.conditions import TRUE, Condition, condition, conditions_of, written
 from stowplan_operator.handlers.names import ACCEPTED, DEGRADED, PAUSED, PROGRAMMED, READY, UNROUTED, UNSERVED
 from stowplan_operator.handlers.observed import Health, Observed, RunningProfile, WorkerReport, integer, mapping, text
+from stowplan_operator.worker.extension_errors import EXTENSION_FAILING
 from stowplan_operator.worker.other_schedulers import CONTESTED
 from stowplan_operator.worker.settings import Mode
 
@@ -278,6 +279,10 @@ def _degraded(verdict: Verdict, running: Running, around: Surroundings) -> Condi
         details = "; ".join(f"{report.name}: {report.detail or 'does not answer'}" for report in silent)
         return condition(DEGRADED, True, WORKER_SILENT, details, generation)
     for report in answering:
+        # A new spec may be the cure. Argo CD would fail its sync if the errors of the old one still counted.
+        runs_newest = accepted.generation == generation and _runs(report, running)
+        if report.is_leading and runs_newest and accepted.name in report.failing_extensions:
+            return condition(DEGRADED, True, EXTENSION_FAILING, report.failing_extensions[accepted.name], generation)
         if report.is_leading and accepted.name in report.contested:
             return condition(DEGRADED, True, CONTESTED, report.contested[accepted.name], generation)
     return condition(DEGRADED, False, AS_EXPECTED, "no known problems", generation)
