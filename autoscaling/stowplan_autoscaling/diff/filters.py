@@ -6,10 +6,8 @@ from collections import defaultdict
 from typing import TYPE_CHECKING
 
 from stowplan_autoscaling.loading.schedulers.dropped import DroppedFilter, DroppedFilters
-from stowplan_scheduler.config import effective_profiles
 from stowplan_scheduler.config.filters import lost_filters
 from stowplan_scheduler.defaulting import DEFAULT_SCHEDULER_NAME
-from stowplan_scheduler.profiles import plugin_traits
 
 from .scheduling import profiles_by_workload
 
@@ -21,9 +19,7 @@ def dropped_filters(before: LoadedSimulation, after: LoadedSimulation) -> Droppe
     """Return the filters that any workload loses, or None if none does."""
     if before is after:
         return None
-    traits = plugin_traits(after.third_party)
-    old = {profile.scheduler_name: profile for profile in effective_profiles(before.scheduler, traits)}
-    new = {profile.scheduler_name: profile for profile in effective_profiles(after.scheduler, traits)}
+    old, new = before.profiles, after.profiles
     lost = {(was, now): lost_filters(old[was], new[now]) for was in old for now in new}
     if not any(lost.values()):
         return None

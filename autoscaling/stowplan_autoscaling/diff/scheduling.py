@@ -15,9 +15,7 @@ from stowplan_autoscaling.loading.queries.placeholders import placeholders_of
 from stowplan_autoscaling.loading.schedulers.assigning import profile_names, scheduler_name
 from stowplan_autoscaling.loading.schedulers.routing import PROFILE_LABEL
 from stowplan_scheduler.config.plugin_args import NodeAffinityArgs
-from stowplan_scheduler.config.profiles import effective_profiles
 from stowplan_scheduler.defaulting import DEFAULT_SCHEDULER_NAME
-from stowplan_scheduler.profiles import plugin_traits
 
 from .loaded import records_between
 
@@ -183,7 +181,7 @@ def profiles_by_workload(loaded: LoadedSimulation) -> dict[str, str]:
 
 def _affinity_labels(loaded: LoadedSimulation) -> Iterator[str]:
     """Yield the node labels that the addedAffinity of any profile names."""
-    for profile in effective_profiles(loaded.scheduler, plugin_traits(loaded.third_party)):
+    for profile in loaded.profiles.values():
         args = profile.args.get("NodeAffinity")
         if isinstance(args, NodeAffinityArgs) and (affinity := args.added_affinity):
             terms = [term.preference for term in affinity.preferred_during_scheduling_ignored_during_execution]
@@ -194,7 +192,7 @@ def _affinity_labels(loaded: LoadedSimulation) -> Iterator[str]:
 
 def _queue_sort(loaded: LoadedSimulation) -> tuple[str, object]:
     """Return the name and the arguments of the plugin that sorts the scheduler's queue."""
-    profile = effective_profiles(loaded.scheduler, plugin_traits(loaded.third_party))[0]
+    profile = next(iter(loaded.profiles.values()))
     plugin = profile.points["queueSort"][0]
     return plugin, profile.args.get(plugin)
 

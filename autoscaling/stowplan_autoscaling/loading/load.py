@@ -46,7 +46,9 @@ from stowplan_scheduler.config import (
     load_configuration,
     load_configuration_text,
 )
+from stowplan_scheduler.config.profiles import EffectiveProfile, effective_profiles
 from stowplan_scheduler.defaulting import DEFAULT_SCHEDULER_NAME
+from stowplan_scheduler.profiles import plugin_traits
 
 from .checks import references, totals
 from .checks.annotations import ignored_annotations
@@ -180,6 +182,12 @@ class LoadedSimulation:
     def spec(self) -> SimulationSpec:
         """What is simulated."""
         return self.simulation.spec
+
+    @property
+    def profiles(self) -> dict[str, EffectiveProfile]:
+        """Return the scheduler's profiles by their names, resolved with the installed plugins."""
+        resolved = effective_profiles(self.scheduler, plugin_traits(self.third_party))
+        return {profile.scheduler_name: profile for profile in resolved}
 
     def with_seed(self, seed: int) -> LoadedSimulation:
         """Return what loading it with another seed would, provided that it `is_reseedable`."""

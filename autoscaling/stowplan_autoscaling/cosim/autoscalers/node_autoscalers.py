@@ -12,8 +12,6 @@ from stowplan_autoscaling.loading.schedulers.assigning import profile_names, sch
 from stowplan_autoscaling.results import SupplyRecord
 from stowplan_autoscaling.supply.own_pools.profiles import NOT_BINDING, ProfileRules, Profiles
 from stowplan_autoscaling.supply.refusals import Refusal
-from stowplan_scheduler.config import effective_profiles
-from stowplan_scheduler.profiles import plugin_traits
 
 if TYPE_CHECKING:
     from stowplan_autoscaling.cluster.informers import Informers
@@ -97,7 +95,7 @@ def _profiles_of(simulation: LoadedSimulation) -> Profiles:
     paused = [name for name in simulation.paused_schedulers if name not in profile_names(simulation.scheduler)]
     rules = dict.fromkeys([*paused, *simulation.unscheduled.values()], NOT_BINDING)
     written = {(found.kind, found.key): scheduler_name(template_of(found)) for found in simulation.written}
-    for profile in effective_profiles(simulation.scheduler, plugin_traits(simulation.third_party)):
+    for profile in simulation.profiles.values():
         if profile.scheduler_name not in simulation.kube_scheduler_names:
             rules[profile.scheduler_name] = ProfileRules.of(profile)
     return Profiles(rules, simulation.routes, {owner: name for owner, name in written.items() if name in paused})

@@ -19,7 +19,7 @@ from stowplan_autoscaling.kernel import MINUTE, SECOND
 from stowplan_autoscaling.loading.changed_fields import is_running
 from stowplan_autoscaling.loading.typed import typed_object
 from stowplan_autoscaling.supply.loops.daemon_pods import daemon_pod
-from stowplan_scheduler.config import KubeSchedulerConfiguration, default_configuration, effective_profiles
+from stowplan_scheduler.config import default_configuration, effective_profiles
 from stowplan_scheduler.objects import claim_keys
 
 from .next_release import Holdup, ReleaseRehearsal
@@ -59,7 +59,7 @@ class RebuiltCluster(ReleaseRehearsal):
         self._usual, self._peaks = usual, peaks
         self._stage: Literal["usual", "peak", "rollouts"] = "usual"
         self._cron_jobs = {cron_job.described for cron_job in simulation.of("CronJob") if is_running(cron_job)}
-        self._with_own_filters = _profiles_with_own_filters(simulation.scheduler)
+        self._with_own_filters = _profiles_with_own_filters(simulation)
         self._single_pods: dict[str, str] = {}
         """The workload of each pod that was created here in the place of a controller."""
         self._refused: Counter[str] = Counter()
@@ -263,13 +263,13 @@ class RebuiltCluster(ReleaseRehearsal):
             self._server.bind(pod.key, node)
 
 
-def _profiles_with_own_filters(config: KubeSchedulerConfiguration) -> set[str]:
+def _profiles_with_own_filters(loaded: LoadedSimulation) -> set[str]:
     """Return the scheduler names that may reject a node which the default profile accepts."""
     (default,) = effective_profiles(default_configuration())
     return {
         profile.scheduler_name
-        for profile in effective_profiles(config)
-        if config.extenders
+        for profile in loaded.profiles.values()
+        if loaded.scheduler.extenders
         or profile.points.get("filter") != default.points.get("filter")
         or any(profile.args.get(plugin) != default.args.get(plugin) for plugin in ("NodeAffinity", "PodTopologySpread"))
     }

@@ -22,7 +22,6 @@ from stowplan_autoscaling.spec.errors import some_of
 from stowplan_autoscaling.text.terms import Term
 from stowplan_scheduler.config import EffectiveProfile, effective_profiles, load_configuration
 from stowplan_scheduler.defaulting import DEFAULT_SCHEDULER_NAME
-from stowplan_scheduler.profiles import plugin_traits
 
 if TYPE_CHECKING:
     from stowplan_autoscaling.experiment.plan import Plan
@@ -41,7 +40,7 @@ def profile_notes(plan: Plan, candidate: str, releases: AfterReleases | None, *,
     before, after = plan.first, plan.loaded[candidate]
     if before.spec.recording is None or before.scheduler.profiles == after.scheduler.profiles:
         return []
-    old, new = _profiles(before), _profiles(after)
+    old, new = before.profiles, after.profiles
     changed = {name: profile for name, profile in new.items() if name not in old or not _is_same(old[name], profile)}
     notes: list[Note] = []
     if DEFAULT_SCHEDULER_NAME in changed:
@@ -56,11 +55,6 @@ def profile_notes(plan: Plan, candidate: str, releases: AfterReleases | None, *,
                 reason = f"in the profile {name}, {weak.reason}"
                 notes.append(note("weak-packing", reason, remedy=weak.cure, is_decisive=True))
     return [replace(found, candidates=(candidate,) if len(plan.loaded) > 2 else ()) for found in notes]
-
-
-def _profiles(loaded: LoadedSimulation) -> dict[str, EffectiveProfile]:
-    profiles = effective_profiles(loaded.scheduler, plugin_traits(loaded.third_party))
-    return {profile.scheduler_name: profile for profile in profiles}
 
 
 def _is_same(one: EffectiveProfile, other: EffectiveProfile) -> bool:
