@@ -15,7 +15,12 @@ if TYPE_CHECKING:
     from stowplan_autoscaling.loading.load import LoadedSimulation
 
 
-def dropped_filters(before: LoadedSimulation, after: LoadedSimulation) -> DroppedFilters | None:
+def against(baseline: LoadedSimulation, candidate: LoadedSimulation) -> LoadedSimulation:
+    """Return a candidate with what its runs and checks need to know of its baseline."""
+    return candidate.with_dropped_filters(_dropped_filters(baseline, candidate))
+
+
+def _dropped_filters(before: LoadedSimulation, after: LoadedSimulation) -> DroppedFilters | None:
     """Return the filters that any workload loses, or None if none does."""
     if before is after:
         return None

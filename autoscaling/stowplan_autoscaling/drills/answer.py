@@ -10,12 +10,26 @@ from msgspec.structs import replace
 from stowplan_autoscaling.ecosystem.real_names import RealNames
 from stowplan_autoscaling.experiment.amounts import counted
 from stowplan_autoscaling.experiment.judging.fault_rules import SEVERITY
+from stowplan_autoscaling.experiment.wording.finding_cards import finding_card
 from stowplan_autoscaling.experiment.wording.harm_cards import gap_card
 from stowplan_autoscaling.kernel import SECOND
+from stowplan_autoscaling.results.report import FindingAction
+from stowplan_autoscaling.results.review import StaticFinding
 from stowplan_autoscaling.results.usual_peak import day_and_time
 from stowplan_autoscaling.spec.option_terms import WRITTEN_NAME
-from stowplan_autoscaling.text.blocks import Answer, Block, Cell, Column, FindingList, Listing, Paragraph, Table, Tone
-from stowplan_autoscaling.text.clauses import sentence
+from stowplan_autoscaling.text.blocks import (
+    Answer,
+    Block,
+    Cell,
+    Column,
+    FindingCard,
+    FindingList,
+    Listing,
+    Paragraph,
+    Table,
+    Tone,
+)
+from stowplan_autoscaling.text.clauses import capitalized, sentence
 from stowplan_autoscaling.text.durations import seconds
 from stowplan_scheduler.timestamps import parse_time
 
@@ -48,7 +62,8 @@ def answer_of(report: DrillReport, asked: Asked | None = None) -> Answer:
         Paragraph(_OTHER_CLUSTER if asked and asked.is_own_example else "", "note"),
         *_tables(report),
         Paragraph(_peak_sentence(report), is_apart=True),
-        FindingList(cards, most=_CARDS),
+        FindingList([*map(_check_card, report.failed_checks), *cards], most=_CARDS),
+        Listing("Side effects", _side_effects(report), most=3),
         FindingList(list(gaps.values()), title="Not evaluated", most=_CARDS),
         Listing("Smaller findings", small_findings(report), most=3),
         *_patches(report),
@@ -59,6 +74,19 @@ def answer_of(report: DrillReport, asked: Asked | None = None) -> Answer:
         next_step(report, asked) if asked else Paragraph(""),
     ]
     return Answer("drills" if report.name == WRITTEN_NAME else f"drills of {report.name}", blocks, lines=_LINES)
+
+
+def _side_effects(report: DrillReport) -> list[str]:
+    """Return a line for each side effect, without the title that the headline has."""
+    lines = [" ".join([sentence(effect.title), *effect.why]) for effect in report.side_effects]
+    if lines and {"harm", "not evaluated"}.isdisjoint(report.statuses()):
+        lines[0] = " ".join(report.side_effects[0].why)
+    return lines
+
+
+def _check_card(check: StaticFinding) -> FindingCard:
+    action = FindingAction(label="Next", text=sentence(check.fix)) if check.fix else None
+    return finding_card(replace(check, title=capitalized(check.title), action=action))
 
 
 def _peak_sentence(report: DrillReport) -> str:

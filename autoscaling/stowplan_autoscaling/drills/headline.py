@@ -7,10 +7,10 @@ from typing import Final
 
 from stowplan_autoscaling.experiment.amounts import counted
 from stowplan_autoscaling.experiment.judging.fault_rules import SEVERITY
+from stowplan_autoscaling.experiment.wording.predictions import check_prediction
 from stowplan_autoscaling.results.findings.causes.traits import Trait
 from stowplan_autoscaling.results.findings.wording import has_trait
 from stowplan_autoscaling.results.report import WorkloadHarm
-from stowplan_autoscaling.results.review import LOST_GROUP, LOST_PROTECTION
 from stowplan_autoscaling.spec.errors import some_of
 from stowplan_autoscaling.text.clauses import sentence
 from stowplan_autoscaling.text.durations import seconds
@@ -38,10 +38,12 @@ def headline(report: DrillReport) -> str:
         if damage := _added_damage(report, worse):
             return sentence(f"Harm: {damage}", count, interrupted)
         return sentence(f"Harm: {count}", interrupted, _verdict(report)[0])
+    if report.failed_checks:
+        return sentence(f"Harm: {check_prediction(report.failed_checks[0])}", interrupted)
     if report.is_interrupted or "not evaluated" in report.statuses():
         start = "Not evaluated: whether the change makes a drill worse is not known"
-    elif lost := [note for note in report.note_details if note.code in {LOST_PROTECTION, LOST_GROUP}]:
-        start = f"Caution: {lost[0].warning}"
+    elif report.side_effects:
+        start = f"Caution: {report.side_effects[0].title}"
     elif any(drill.gaps for drill in report.drills):
         start = "Caution: the drills have gaps, with and without the change"
     else:

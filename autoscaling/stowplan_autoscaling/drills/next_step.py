@@ -8,7 +8,8 @@ from pathlib import Path
 from typing import NamedTuple
 
 from stowplan_autoscaling.experiment.wording.repeating import set_options_beside
-from stowplan_autoscaling.results.notes import MIGRATION_STEPS
+from stowplan_autoscaling.results.notes import APPLY_STEPS
+from stowplan_autoscaling.results.review import fixes_before_applying
 from stowplan_autoscaling.text.blocks import Paragraph
 
 from .result import DrillReport
@@ -54,6 +55,8 @@ def _for_change(report: DrillReport, asked: Asked) -> Paragraph:
     if "harm" in statuses:
         if not is_alone:
             return _step("do not apply an alternative that makes a drill worse.")
+        if report.failed_checks:
+            return _step("do not apply it as it is. Remove the cause of finding 1, and drill again.")
         if report.patches:
             return _with_fixes(
                 report,
@@ -67,9 +70,11 @@ def _for_change(report: DrillReport, asked: Asked) -> Paragraph:
         return _step("remove the cause of finding 1. It fails --fail-on, although the change does not make it worse.")
     if set(statuses) == {"not applicable"}:
         return _step("choose another drill, such as `stowplan drill node`.")
+    if fixes := fixes_before_applying(report.side_effects):
+        return _step(f"{fixes}. Then drill again.")
     text = "apply it." if is_alone else "apply the alternative that you prefer."
     for note in report.note_details:
-        if note.code == MIGRATION_STEPS:
+        if note.code == APPLY_STEPS:
             text = f"{note.remedy}."
     if asked.routes_workloads:
         text += " The profile gets no pod until the workloads of --scheduler-for have its schedulerName."

@@ -9,8 +9,11 @@ from typing import Any, Final, NamedTuple
 import msgspec
 
 from stowplan_autoscaling.diff.effects import changes_between
+from stowplan_autoscaling.diff.filters import against
 from stowplan_autoscaling.edits.origins import Origins, rollouts_of
-from stowplan_autoscaling.experiment.checks.migration import migration_gaps, migration_notes
+from stowplan_autoscaling.experiment.checks.change_checks import check_change
+from stowplan_autoscaling.experiment.checks.checked import Checked
+from stowplan_autoscaling.experiment.checks.rebuilt import rebuilt_misplacements
 from stowplan_autoscaling.experiment.confidence.assumptions import assumed_load_notes
 from stowplan_autoscaling.experiment.confidence.coverage import report_of
 from stowplan_autoscaling.experiment.judging.fault_rules import SEVERITY
@@ -25,6 +28,7 @@ from stowplan_autoscaling.loading.manifests import Files
 from stowplan_autoscaling.loading.owners import owner_of, put
 from stowplan_autoscaling.loading.pools.estimation import estimated_from
 from stowplan_autoscaling.results.notes import Note, note
+from stowplan_autoscaling.results.report import Misplacement
 from stowplan_autoscaling.spec.errors import near, some_of
 from stowplan_autoscaling.spec.gaps import new_gap
 from stowplan_autoscaling.spec.run import DRILLS
@@ -70,7 +74,8 @@ class Rehearsal:
         self._baseline = str(document["spec"].get("baseline") or next(iter(given)))
         others = [str(name) for name in given if name != self._baseline]
         names = [self._baseline, *(others if settings.candidates is None else settings.candidates)]
-        self._loaded = {name: self._load("" if spec else name) for name in dict.fromkeys(names)}
+        sides = {name: self._load("" if spec else name) for name in dict.fromkeys(names)}
+        self._loaded = {name: against(sides[self._baseline], side) for name, side in sides.items()}
         self._given = given
         self.first = self._loaded[self._baseline]
         self._judged = [name for name in self._loaded if name != self._baseline] or [self._baseline]
@@ -89,6 +94,7 @@ class Rehearsal:
         self._worst: dict[tuple[str, str], _Worst] = {}
         self._unfinished = {(name, kind) for name in self._judged for kind in settings.kinds}
         self._notes: list[Note] = []
+        self._misplacements: dict[str, list[Misplacement]] = {name: [] for name in self._loaded}
         self._show: Callable[[str], None] = lambda _: None
         self._second = busiest_second(self.first)
         self._is_usual_peak = False
@@ -141,7 +147,8 @@ class Rehearsal:
         for name, loaded in self._loaded.items():
             self._runs.check_stop()
             document, candidate = held(self._document, self._given[name], loaded, self._second)
-            trials[name] = Trial(document=put(document, ("spec", "seed"), seed), candidate=candidate)
+            seeded = put(document, ("spec", "seed"), seed)
+            trials[name] = Trial(document=seeded, candidate=candidate, dropped_filters=loaded.dropped_filters)
         changed = [name for name in self._judged if name != self._baseline and has_node_autoscaler(self._loaded[name])]
         if not any(plainly_frees_nodes(self.first, self._loaded[name]) for name in changed):
             calm = self._without_faults(trials)
@@ -170,17 +177,24 @@ class Rehearsal:
             sides = [baseline]
             if name != self._baseline:
                 loaded, short = self._loaded[name], calm[self._baseline].recovery.short_before
-                gaps = [
-                    *changes_between(self.first, loaded).gaps(),
-                    *migration_gaps(self.first, loaded),
-                    *unsettled(short, calm[name].recovery.short_before),
-                ]
+                changes = changes_between(self.first, loaded)
+                self._misplacements[name] += calm[name].misplacements
+                if seed == self.first.spec.seed:
+                    # A fault moves only some pods, and the others break a dropped rule when they are replaced.
+                    self._misplacements[name] += rebuilt_misplacements(self.first, loaded, changes)
+                gaps = [*changes.gaps(), *self._checked(name).gaps, *unsettled(short, calm[name].recovery.short_before)]
                 sides.append(CandidateDrills(self._runs, self._settings, calm[name], loaded, gaps, team))
             for kind in sorted(set(self._settings.kinds), key=_CHEAPEST_FIRST.index):
                 for drills in self._with_bystanders(kind, sides):
                     for drilled in drills.run(kind):
                         self._keep(drilled, drills, seed)
                 self._unfinished.discard((name, kind))
+
+    def _checked(self, candidate: str) -> Checked:
+        """Return what the list of checks finds so far. The run without a fault stands in for the static checks."""
+        # Runs end in any order.
+        misplacements = sorted(self._misplacements[candidate], key=lambda found: (found.workload, found.node))
+        return check_change(self.first, self._loaded[candidate], misplacements, skip=["static"])
 
     def _with_bystanders(self, kind: str, sides: list[CandidateDrills]) -> list[CandidateDrills]:
         """Widen the focus of the baseline and a candidate by the other teams' workloads that the change harms."""
@@ -201,6 +215,8 @@ class Rehearsal:
     def _keep(self, drilled: Drilled, drills: CandidateDrills, seed: int) -> None:
         """Store and show a result, unless an earlier seed's is as bad."""
         result = drilled.result
+        if drilled.outcome is not None:
+            self._misplacements[result.candidate] += drilled.outcome.misplacements
         key = result.candidate, result.title
         earlier = self._worst.get(key)
         if earlier is not None and _badness(earlier.result) >= _badness(result):
@@ -266,10 +282,11 @@ class Rehearsal:
         first = self.first
         baseline = [] if self._baseline in self._judged else [found.result for found in self._found(self._baseline)]
         drills = [drill for name in self._judged for drill in self._results(name, baseline)]
+        checked = [self._checked(name) for name in self._judged if name != self._baseline]
         notes = [
             *assumed_load_notes(first),
             *self._notes,
-            *(found for name in self._judged for found in migration_notes(first, self._loaded[name])),
+            *(found for own in checked for found in own.notes),
             *(own for name in self._judged for found in self._found(name) for own in found.drills.notes()),
         ]
         if first.spec.recording is not None and (basis := estimated_from([first.estimation])):
@@ -284,6 +301,8 @@ class Rehearsal:
             currency=first.prices.currency if first.has_prices else "",
             drills=tuple(drills),
             baseline=tuple(baseline),
+            failed_checks=tuple(harm for own in checked for harm in own.harms),
+            side_effects=tuple(effect for own in checked for effect in own.side_effects),
             only=tuple(self._settings.only),
             named_nodes=tuple(self._settings.nodes),
             rollouts=rollouts_of(self._loaded.values()),

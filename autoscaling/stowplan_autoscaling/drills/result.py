@@ -14,6 +14,7 @@ from stowplan_autoscaling.results.findings.causes.traits import Trait
 from stowplan_autoscaling.results.findings.wording import has_trait
 from stowplan_autoscaling.results.notes import Note
 from stowplan_autoscaling.results.report import Finding, FixEdit, RecoveryPoint, ReportPart, WorkloadHarm
+from stowplan_autoscaling.results.review import StaticFinding
 
 SCHEMA: Final = "stowplan.io/drills/v1"
 DRILLS_FILE: Final = "drills.json"
@@ -161,6 +162,9 @@ class DrillReport(ReportPart, frozen=True, kw_only=True):
     """The Argo Rollouts, as namespace/name. The other fields call them Deployments."""
     note_details: tuple[Note, ...] = ()
     """The `notes` as records. Results of earlier releases have none."""
+    failed_checks: tuple[StaticFinding, ...] = ()
+    """The harm of a change that needs no fault, such as a pod on a node that a dropped filter refuses."""
+    side_effects: tuple[StaticFinding, ...] = ()
 
     def with_notes(self, *notes: Note) -> DrillReport:
         """Return the report with these notes, both as records and as text."""
@@ -172,9 +176,10 @@ class DrillReport(ReportPart, frozen=True, kw_only=True):
         found: list[str] = [
             drill.status for drill in drills if not (drill.status == "not evaluated" and drill.has_only_old_gaps)
         ]
-        if any(each.before is not None and each.before.is_worse for each in drills):
+        fails_check = any(candidate in {None, check.candidate} for check in self.failed_checks)
+        if fails_check or any(each.before is not None and each.before.is_worse for each in drills):
             found.append("worse")
-        if any(each.is_harm for each in drills):
+        if fails_check or any(each.is_harm for each in drills):
             found.append("harm")
         if not drills or any(drill.gaps and not drill.has_only_old_gaps for drill in drills):
             found.append("not evaluated")

@@ -24,7 +24,7 @@ from stowplan_autoscaling.loading.drill_faults import with_fault
 from stowplan_autoscaling.loading.load import LoadedSimulation, load_simulation
 from stowplan_autoscaling.results import UnfinishedError, read_summary
 from stowplan_autoscaling.results.folder import replace_file
-from stowplan_autoscaling.results.report import Recovery
+from stowplan_autoscaling.results.report import Misplacement, Recovery
 from stowplan_autoscaling.spec.merging import merged
 from stowplan_autoscaling.spec.simulation import SimulationSpec
 from stowplan_autoscaling.tuning.document import relocated
@@ -33,6 +33,7 @@ from .forks import CAN_FORK, Forks
 from .peak import SAMPLE_SECONDS
 
 if TYPE_CHECKING:
+    from stowplan_autoscaling.loading.schedulers.dropped import DroppedFilters
     from stowplan_scheduler.framework.handle import PluginFactory
 
     from .result import DrillReport
@@ -62,6 +63,7 @@ class Trial:
     fault: Mapping[str, Any] | None = None
     until: str = "Settled"
     changes: Sequence[Mapping[str, Any]] = field(default=())
+    dropped_filters: DroppedFilters | None = None
 
     @property
     def name(self) -> str:
@@ -118,6 +120,7 @@ class Outcome(NamedTuple):
     recovery: Recovery
     folder: str
     reached: float
+    misplacements: tuple[Misplacement, ...] = ()
 
     def with_fault(self, label: str, fault: Mapping[str, Any], until: str = "Settled") -> Trial:
         """Return this trial with a fault, which comes with the first sample after the cluster has settled."""
@@ -156,9 +159,8 @@ class Runs:
             self.release(keep=0 if trial.changes or self._lacks_memory else _MOST_STARTS - 1)
             spec = {**trial.document["spec"], "candidates": [replace(trial, fault=None).written("Settled")]}
             document = {**trial.document, "spec": spec}
-            start = _Start(
-                load_simulation(self.source, candidate=trial.name, third_party=self.third_party, document=document)
-            )
+            loaded = load_simulation(self.source, candidate=trial.name, third_party=self.third_party, document=document)
+            start = _Start(loaded.with_dropped_filters(trial.dropped_filters))
         self._starts[trial.start] = start
         return start
 
@@ -244,7 +246,7 @@ class Runs:
             folder = f"{DRILLS_FOLDER}/{cell.folder}"
             report = read_summary(str(Path(self.results, folder)))
             assert report.recovery is not None
-            self._done[key] = Outcome(trial, report.recovery, folder, report.reached)
+            self._done[key] = Outcome(trial, report.recovery, folder, report.reached, report.misplacements)
         return self._done[key]
 
     def publish(self) -> None:

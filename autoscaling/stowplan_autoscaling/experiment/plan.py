@@ -7,7 +7,7 @@ from dataclasses import dataclass, field, replace
 from itertools import pairwise, permutations
 from typing import TYPE_CHECKING, Final, Literal
 
-from stowplan_autoscaling.diff.filters import dropped_filters
+from stowplan_autoscaling.diff.filters import against
 from stowplan_autoscaling.extenders import ExtenderFunction
 from stowplan_autoscaling.inputs.errors import InputError, shown
 from stowplan_autoscaling.inputs.keys import JOBS, LONG_RUNNING, REPLICATED, Key
@@ -28,8 +28,8 @@ from .measures.workload_metrics import member_names
 from .peak_findings import PeakFindings
 
 if TYPE_CHECKING:
+    from stowplan_autoscaling.experiment.checks.checked import Checked
     from stowplan_autoscaling.loading.manifests import Manifest
-    from stowplan_autoscaling.results.review import StaticFinding
     from stowplan_scheduler.framework.handle import PluginFactory
 
     from .checks.rollout import RolloutFindings
@@ -75,7 +75,7 @@ class Plan:
     """Whether a change of workloads alone gets the rebuilt cluster, although its pods are replaced in the runs too."""
     rehearsed: dict[tuple[str, ...], RolloutFindings] = field(default_factory=dict, compare=False, repr=False)
     """The rehearsed rollouts by the two digests and the candidate's name, so that added seeds reuse them."""
-    checked: dict[tuple[str, ...], list[StaticFinding]] = field(default_factory=dict, compare=False, repr=False)
+    checked: dict[tuple[object, ...], Checked] = field(default_factory=dict, compare=False, repr=False)
     """The failed static checks by the same key, so that the early answer and the final one share them."""
     release_rehearsals: ReleaseRehearsals = "limited"
     small_run: SmallRun | None = None
@@ -190,7 +190,7 @@ def plan_of(
     _check_currencies(source, loaded)
     _check_schedulers(source, loaded)
     baseline = spec.baseline or spec.candidates[0].name
-    loaded = {name: side.with_dropped_filters(dropped_filters(loaded[baseline], side)) for name, side in loaded.items()}
+    loaded = {name: against(loaded[baseline], side) for name, side in loaded.items()}
     if by and by not in (labels := sorted({key for each in loaded.values() for key in label_keys(each)})):
         raise InputError("--by", "", "", f"no workload or namespace has the label {shown(by)}{near(by, labels)}")
     asked = None

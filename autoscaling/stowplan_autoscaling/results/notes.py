@@ -7,7 +7,8 @@ from typing import Final, Literal
 
 from stowplan_autoscaling.spec.notes import Note as Note  # noqa: PLC0414
 
-MIGRATION_STEPS: Final = "migration-steps"
+APPLY_STEPS: Final = "migration-steps"
+"""The code of a check's note whose remedy is the next step, in the place of "apply it". Stored results have it."""
 
 AnswerKind = Literal["cluster", "manifests", "change", "ranking", "tune", "drill", "status"]
 

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterable
+from collections.abc import Iterable, Sequence
 from typing import Final, Literal
 
 import msgspec
@@ -101,6 +101,11 @@ class StaticFinding(Finding, frozen=True, kw_only=True):
         )
 
 
+def fixes_before_applying(side_effects: Iterable[StaticFinding]) -> str:
+    """Return the clause with the fixes that the user should make before applying a change, or ""."""
+    return ", and ".join(effect.fix for effect in side_effects if effect.cause in {REVERTED_LIMIT, LOST_PROTECTION})
+
+
 class RolloutCourse(ReportPart, frozen=True, kw_only=True):
     """How a rehearsed rollout went. `seconds` lasts until the last old pod is gone."""
 
@@ -189,7 +194,7 @@ class Review(ReportPart, frozen=True, kw_only=True):
     findings: tuple[StaticFinding, ...] = ()
     diffs: dict[str, tuple[ObjectChange, ...]] = msgspec.field(default_factory=dict)
     slowed: tuple[StaticFinding, ...] = ()
-    """The rollouts that now have to wait for quota or room, and still finish."""
+    """The side effects that checks found, such as a rollout that now has to wait for quota or room."""
     unapplied_edits: int | None = None
     """The number of fields and whole objects in which the candidates differ from the cluster, if that is known."""
     rehearsed: tuple[RehearsedRollout, ...] = ()
@@ -199,6 +204,15 @@ class Review(ReportPart, frozen=True, kw_only=True):
     """By candidate, the records that the stages have written of their checks."""
     is_migration: bool = False
     """Whether the change is a move to Karpenter."""
+
+    def with_harms(self, harms: Sequence[StaticFinding]) -> Review:
+        """Return the review with these harms first. A side effect that only warned of one of them is left out."""
+        known = {(harm.candidate, harm.workload, harm.cause) for harm in harms}
+        others = [found for found in self.findings if (found.candidate, found.workload, found.cause) not in known]
+        findings = (*harms, *others)
+        shown = {(harm.candidate, harm.cause) for harm in findings}
+        slowed = [effect for effect in self.slowed if effect.workload or (effect.candidate, effect.cause) not in shown]
+        return replace(self, findings=findings, slowed=tuple(slowed))
 
     def with_checks(self, candidate: str, *checks: CheckReport) -> Review:
         """Return the review with the record of further checks."""

@@ -44,7 +44,7 @@ def rebuilt_harm(plan: Plan) -> ComparisonReport | None:
     if rebuilt is None or not rebuilt.hanging or (review := review_of(plan, changed)) is None:
         return None
     compared = (rebuilt.rebuilt,) if rebuilt.rebuilt else ()
-    return _answer_of(replace(review, findings=tuple(rebuilt.hanging), rebuilt=compared), plan, name)
+    return _answer_of(replace(review.with_harms(rebuilt.hanging), rebuilt=compared), plan, name)
 
 
 def peak_harm(plan: Plan) -> ComparisonReport | None:

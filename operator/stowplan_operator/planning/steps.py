@@ -12,9 +12,9 @@ from typing import Final, Literal
 
 import msgspec
 
+from stowplan_autoscaling.diff.filters import against
 from stowplan_autoscaling.experiment import ComparisonReport, plan_of
 from stowplan_autoscaling.experiment.checks.scaled_jobs import SIDE_EFFECTS_FILE
-from stowplan_autoscaling.experiment.checks.static import static_findings
 from stowplan_autoscaling.experiment.comparison import SMALL_RUN_FOLDER
 from stowplan_autoscaling.experiment.plan import FIRST_SEEDS
 from stowplan_autoscaling.experiment.storage.directory import claimed
@@ -345,15 +345,21 @@ class Steps:
 
     def _static_findings(self) -> list[StaticFinding] | None:
         """Check the change against the snapshot alone. Return None if the two cannot be loaded."""
+        # A review that ends at the diff must not load the node autoscalers.
+        from stowplan_autoscaling.experiment.checks.change_checks import check_change
+
         objects, change, plugins = self._cluster.objects, self._change, self._settings.third_party
         with TemporaryDirectory(prefix="stowplan-") as folder:
             try:
                 source = write_directory(folder, self.sources.fit(objects, None, change, self._settings))
-                loaded = [load_simulation(source, candidate=name, third_party=plugins) for name in (CURRENT, PROPOSED)]
+                before, after = (
+                    load_simulation(source, candidate=name, third_party=plugins) for name in (CURRENT, PROPOSED)
+                )
             except InputError:
                 # The history may supply what is missing. If not, the later steps report it with the user's file names.
                 return None
-        return static_findings(*loaded)
+        # The proposal has the side effects of its manifests itself.
+        return list(check_change(before, against(before, after), skip=["manifests"]).harms)
 
 
 def fit_simulation(

@@ -41,6 +41,7 @@ def with_drills(outcome: Outcome, report: DrillReport | None, *, is_gate: bool, 
         for each in drills
         if each.before is not None and each.before.is_worse
     ]
+    reasons += [check.message for check in report.failed_checks]
     for drill in drills:
         if not drill.has_only_old_gaps:
             reasons += [f"the drill {drill.title} is not evaluated: {gap.reason}" for gap in drill.gaps]

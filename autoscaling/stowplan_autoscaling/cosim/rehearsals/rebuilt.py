@@ -27,6 +27,7 @@ from .stripping import Stripped, job_pod
 
 if TYPE_CHECKING:
     from stowplan_autoscaling.cluster.pods import ClusterPod
+    from stowplan_autoscaling.loading.load import LoadedSimulation
     from stowplan_autoscaling.supply.machines import Machine
     from stowplan_scheduler.objects import Node, Pod
 

@@ -10,7 +10,6 @@ import msgspec
 
 from stowplan_autoscaling.diff.exercised import is_exercised
 from stowplan_autoscaling.diff.view import diff_of, with_workloads
-from stowplan_autoscaling.experiment.checks.scaled_jobs import read_side_effects
 from stowplan_autoscaling.experiment.comparison import (
     SCHEMA,
     CandidateReport,
@@ -24,6 +23,7 @@ from stowplan_autoscaling.experiment.comparison import (
 from stowplan_autoscaling.experiment.confidence.coverage import report_of
 from stowplan_autoscaling.experiment.judging.judge import static_rulings
 from stowplan_autoscaling.experiment.judging.later_cost import beside_replay, cost_rulings
+from stowplan_autoscaling.experiment.wording.predictions import check_prediction
 from stowplan_autoscaling.inputs.errors import InputError
 from stowplan_autoscaling.results.checks import CheckReport
 from stowplan_autoscaling.results.coverage import ChangeCoverage, Coverage
@@ -36,12 +36,12 @@ from stowplan_scheduler.timestamps import format_time
 
 if TYPE_CHECKING:
     from stowplan_autoscaling.diff.effects import Changes
+    from stowplan_autoscaling.experiment.checks.checked import Checked
     from stowplan_autoscaling.experiment.executors.cell import Cell
     from stowplan_autoscaling.experiment.judging.releases import Rehearsal
     from stowplan_autoscaling.experiment.measuring import Measures
     from stowplan_autoscaling.experiment.plan import Plan
-    from stowplan_autoscaling.loading.load import LoadedSimulation
-    from stowplan_autoscaling.results.review import StaticFinding
+    from stowplan_autoscaling.results.report import Misplacement
     from stowplan_autoscaling.spec.recording import Gap
 
 
@@ -50,14 +50,13 @@ def review_of(plan: Plan, changed: Mapping[str, Changes]) -> Review | None:
     candidates = [each for name, each in plan.loaded.items() if name != plan.baseline]
     if plan.first.spec.recording is None or not candidates:
         return None
-    findings = tuple(finding for each in candidates for finding in _static_findings(plan, each))
+    checked = [checks_of(plan, name) for name in changed]
+    findings = tuple(harm for own in checked for harm in own.harms)
+    slowed = tuple(effect for own in checked for effect in own.side_effects)
     diffs = {name: diff_of(changes.records) for name, changes in changed.items()}
     # A review that ends at the diff must not load the node autoscalers.
-    from stowplan_autoscaling.experiment.checks.migration import migration_losses
     from stowplan_autoscaling.loading.queries.migration import is_migration
 
-    slowed = tuple(effect for effect in read_side_effects(plan.source) if effect.candidate in changed)
-    slowed += tuple(effect for candidate in candidates for effect in migration_losses(plan.first, candidate))
     unapplied = sum(map(count_edits, diffs.values()))
     checks: dict[str, tuple[CheckReport, ...]] = dict.fromkeys(changed, (CheckReport(name="cluster"),))
     is_move = any(map(is_migration, candidates))
@@ -71,13 +70,27 @@ def review_of(plan: Plan, changed: Mapping[str, Changes]) -> Review | None:
     return msgspec.structs.replace(review, diff=with_workloads(of_base, diffs[candidates[0].candidate]))
 
 
-def _static_findings(plan: Plan, candidate: LoadedSimulation) -> list[StaticFinding]:
-    from stowplan_autoscaling.experiment.checks.static import static_findings
+def checks_of(plan: Plan, candidate: str, misplacements: Sequence[Misplacement] = ()) -> Checked:
+    """Return what the list of checks finds about a candidate. A written scenario is judged without static checks."""
+    from stowplan_autoscaling.experiment.checks.change_checks import CheckName, check_change
 
-    inputs = plan.first.digest, candidate.digest, candidate.candidate
+    after = plan.loaded[candidate]
+    inputs = plan.first.digest, after.digest, candidate, *misplacements
     if inputs not in plan.checked:
-        plan.checked[inputs] = static_findings(plan.first, candidate)
+        skip: list[CheckName] = [] if plan.first.spec.recording else ["static"]
+        plan.checked[inputs] = check_change(plan.first, after, misplacements, skip=skip)
     return plan.checked[inputs]
+
+
+def misplacements_of(
+    candidate: str, plan: Plan, found: Mapping[Cell, Measures], rehearsal: Rehearsal | None
+) -> list[Misplacement]:
+    """Return the bindings that a dropped filter refuses, in a candidate's replays and in its rehearsed releases."""
+    replays = [found[cell] for cell in plan.cells if cell.candidate == candidate and cell in found]
+    misplacements = [misplaced for replay in replays for misplaced in replay.misplacements]
+    if rehearsal:
+        misplacements += [misplaced for run in rehearsal.after for misplaced in run.misplacements]
+    return misplacements
 
 
 def with_rollouts(review: Review, plan: Plan, changed: Mapping[str, Changes], found: Mapping[Cell, Measures]) -> Review:
@@ -134,14 +147,7 @@ def with_release_harms(review: Review, rehearsals: Iterable[Rehearsal]) -> Revie
     return msgspec.structs.replace(review, findings=(*review.findings, *new))
 
 
-def rehearsal_gaps(plan: Plan, candidate: str) -> list[Gap]:
-    """Return what the checks of a move to Karpenter and of the next rollouts cannot judge."""
-    from stowplan_autoscaling.experiment.checks.migration import migration_gaps
-
-    return [*migration_gaps(plan.first, plan.loaded[candidate]), *_rollout_gaps(plan, candidate)]
-
-
-def _rollout_gaps(plan: Plan, candidate: str) -> list[Gap]:
+def rollout_gaps(plan: Plan, candidate: str) -> list[Gap]:
     """Return what the rehearsal of the candidate's rollouts left out, and a gap if it was cut short."""
     rollouts = plan.rehearsed.get((plan.first.digest, plan.loaded[candidate].digest, candidate))
     if rollouts is None:
@@ -167,6 +173,13 @@ def rulings_of(review: Review) -> list[Ruling]:
         for slow in review.slowed
     ]
     return [*static_rulings(review.findings), *cost_rulings(review.rebuilt), *side_effects]
+
+
+def titled_rulings(checked: Checked) -> Iterator[Ruling]:
+    """Yield the rulings for a written scenario, which has no review to take a headline from."""
+    for harm, ruling in zip(checked.harms, static_rulings(checked.harms), strict=True):
+        yield msgspec.structs.replace(ruling, title=check_prediction(harm))
+    yield from rulings_of(Review(slowed=tuple(checked.side_effects)))
 
 
 def without_runs(

@@ -1,22 +1,56 @@
-"""Fail the workloads that a dropped filter harms. docs/reference/rules/verdicts.md has the rule."""
+"""Find the harm and the side effects of dropped filters. docs/reference/rules/verdicts.md has the rule."""
 
 from __future__ import annotations
 
-from collections.abc import Iterable, Sequence
+from collections import defaultdict
+from collections.abc import Iterable, Iterator, Sequence
 from typing import TYPE_CHECKING
 
 from stowplan_autoscaling.loading.owners import at, entries, template_of
+from stowplan_autoscaling.results.findings.templates import named
 from stowplan_autoscaling.results.report import Finding, Misplacement
 from stowplan_autoscaling.results.review import FILTER, StaticFinding
 from stowplan_autoscaling.spec.errors import some_of
+from stowplan_autoscaling.text.clauses import sentence
 from stowplan_scheduler.config.filters import scoring_plugins, without_scores
 
+from .checked import Checked
 from .failures import stated_check
 
 if TYPE_CHECKING:
     from stowplan_autoscaling.loading.load import LoadedSimulation
     from stowplan_autoscaling.loading.manifests import Manifest
     from stowplan_autoscaling.loading.schedulers.dropped import DroppedFilter
+
+
+def check_filters(loaded: LoadedSimulation, misplacements: Iterable[Misplacement]) -> Checked:
+    """Return the harm of a candidate's dropped filters, or else their side effects."""
+    if harms := filter_harms(loaded, misplacements):
+        return Checked(harms=harms)
+    return Checked(side_effects=list(_side_effects(loaded)))
+
+
+def _side_effects(loaded: LoadedSimulation) -> Iterator[StaticFinding]:
+    """Yield a lasting side effect for the dropped filters of each profile."""
+    groups: defaultdict[tuple[str, bool], list[DroppedFilter]] = defaultdict(list)
+    for dropped in loaded.dropped_filters.filters if loaded.dropped_filters else ():
+        groups[dropped.profile, dropped.lacks_only_pre_filter].append(dropped)
+    for (_, lacks_only_pre_filter), filters in groups.items():
+        plugins = [dropped.plugin for dropped in filters]
+        why = f"No simulated pod broke a rule, but a later pod of {named(filters[0].workloads)} could."
+        fix = fix_clause(plugins)
+        if lacks_only_pre_filter:
+            why = "Without it, kube-scheduler fails every pod, and Stowplan's workers may skip the filter."
+            fix = pre_filter_fix(filters)
+        yield StaticFinding(
+            candidate=loaded.candidate,
+            check=FILTER,
+            cause="dropped-filter",
+            workload="",
+            message=f"drops the filter of {some_of(plugins)}",
+            title=lack_clause(filters),
+            why=(why, sentence(f"to prevent that, {fix}")),
+        )
 
 
 def filter_harms(loaded: LoadedSimulation, misplacements: Iterable[Misplacement]) -> list[StaticFinding]:

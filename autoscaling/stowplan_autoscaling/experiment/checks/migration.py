@@ -20,7 +20,7 @@ from stowplan_autoscaling.loading.queries.migration import (
 )
 from stowplan_autoscaling.loading.queries.placeholders import placeholders_of
 from stowplan_autoscaling.loading.workloads.pool_use import pod_of, problem_of
-from stowplan_autoscaling.results.notes import MIGRATION_STEPS, Note, note
+from stowplan_autoscaling.results.notes import APPLY_STEPS, Note, note
 from stowplan_autoscaling.results.review import LOST_GROUP, LOST_PROTECTION, StaticFinding
 from stowplan_autoscaling.spec.errors import some_of
 from stowplan_autoscaling.spec.gaps import new_gap
@@ -28,6 +28,8 @@ from stowplan_autoscaling.supply.cluster_autoscaler.pods import SAFE_TO_EVICT
 from stowplan_autoscaling.supply.karpenter.labels import DO_NOT_DISRUPT
 from stowplan_autoscaling.text.clauses import capitalized
 from stowplan_scheduler.quantity import parse_quantity
+
+from .checked import Checked
 
 if TYPE_CHECKING:
     from stowplan_autoscaling.loading.load import LoadedSimulation
@@ -41,10 +43,19 @@ _IN_TEMPLATE: Final = "to the pod template"
 _ON_PODS: Final = "with `kubectl annotate` to the running pods"
 
 
-def migration_gaps(before: LoadedSimulation, after: LoadedSimulation) -> Iterator[Gap]:
-    """Yield a gap for the workloads whose memory is not known, and one for those that no NodePool takes."""
+def check_migration(before: LoadedSimulation, after: LoadedSimulation) -> Checked:
+    """Return what no run shows of a move to Karpenter."""
     if not is_migration(after):
-        return
+        return Checked()
+    return Checked(
+        side_effects=[*_lost_protection(before, after), *_lost_groups(before, after)],
+        gaps=list(_gaps(before, after)),
+        notes=list(_notes(before, after)),
+    )
+
+
+def _gaps(before: LoadedSimulation, after: LoadedSimulation) -> Iterator[Gap]:
+    """Yield a gap for the workloads whose memory is not known, and one for those that no NodePool takes."""
     scaled = {target_of(scaler) for scaler in after.written if scaler.kind == "ScaledObject"}
     stopped = {workload_of(own) for own in after.objects if not is_running(own) and own.described not in scaled}
     unsized = set(map(workload_of, without_memory_request(before.objects, after.objects)))
@@ -73,13 +84,6 @@ def _within_limits(pool: Pool) -> Pool:
     for name, limit in pool.spec.limits.items():
         types = tuple(own for own in types if parse_quantity(own.capacity.get(name, 0)) <= parse_quantity(limit))
     return replace(pool, types=types)
-
-
-def migration_losses(before: LoadedSimulation, after: LoadedSimulation) -> Iterator[StaticFinding]:
-    """Yield the side effects of a move that no run shows."""
-    if is_migration(after):
-        yield from _lost_protection(before, after)
-        yield from _lost_groups(before, after)
 
 
 def _lost_groups(before: LoadedSimulation, after: LoadedSimulation) -> Iterator[StaticFinding]:
@@ -129,23 +133,17 @@ def _lost_protection(before: LoadedSimulation, after: LoadedSimulation) -> Itera
         )
 
 
-def migration_notes(before: LoadedSimulation, after: LoadedSimulation) -> Iterator[Note]:
+def _notes(before: LoadedSimulation, after: LoadedSimulation) -> Iterator[Note]:
     """Yield what the runs of a move leave out, and a note whose remedy makes the move."""
-    if not is_migration(after):
-        return
     drains = "their drains interrupt Jobs, and workloads with one replica or without a PodDisruptionBudget"
     yield note("migration", "replacing the nodes was not simulated", drains, is_decisive=True)
     if _POOLS_PATH not in _written(after) and (groups := _unclaimed_groups(before, after)):
         assumed = f"your NodePools are assumed to replace the empty group {some_of(groups)}"
         yield note("empty-groups", assumed, is_decisive=True)
     step = f'apply {_files(after)} as "Steps of a move" in the manual (docs/karpenter.md) describes'
-    for lost in _lost_protection(before, after):
-        yield note(LOST_PROTECTION, lost.title)
-        step = f"{lost.fix}, since Karpenter ignores safe-to-evict. Then {step}"
     for lost in _lost_groups(before, after):
-        yield note(LOST_GROUP, lost.title)
         step = f"{step}. {capitalized(lost.fix)}"
-    yield note(MIGRATION_STEPS, "the runs begin after the move", remedy=step)
+    yield note(APPLY_STEPS, "the runs begin after the move", remedy=step)
 
 
 def _candidate(after: LoadedSimulation) -> Candidate | None:

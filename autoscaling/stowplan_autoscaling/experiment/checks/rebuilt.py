@@ -25,6 +25,7 @@ from stowplan_autoscaling.loading.queries.placeholders import placeholders_of
 from stowplan_autoscaling.loading.workloads.pool_use import pod_of
 from stowplan_autoscaling.results.findings.causes.constraint import Constraint
 from stowplan_autoscaling.results.levels import rounded
+from stowplan_autoscaling.results.report import Misplacement
 from stowplan_autoscaling.results.review import REBUILT, Check, RebuiltComparison, RebuiltState, Spread, StaticFinding
 from stowplan_autoscaling.spec.gaps import new_gap, unplaced_gap
 from stowplan_scheduler.names import ZONE_LABEL
@@ -161,6 +162,17 @@ def rebuilt_findings(before: Releases, after: Releases, changes: Changes) -> Rol
     gaps = [*unknown_nodes, *of_rollouts, *unknown_boot_time(before.loaded, after.loaded)]
     harms = filter_harms(after.loaded, new.cluster.misplacements) or rollouts.hanging
     return rollouts._replace(hanging=harms, rebuilt=comparison, slowed=slowed, gaps=gaps)
+
+
+def rebuilt_misplacements(before: LoadedSimulation, after: LoadedSimulation, changes: Changes) -> list[Misplacement]:
+    """Return the bindings that a dropped filter refuses when all pods of a real cluster are placed again."""
+    if after.dropped_filters is None or before.spec.recording is None:
+        return []
+    try:
+        side = _Side(Releases(after, {}), stripped(after, edited_pools(before, after), before), changes)
+    except CongestedError:
+        return []
+    return list(side.cluster.misplacements)
 
 
 def _from_nothing(

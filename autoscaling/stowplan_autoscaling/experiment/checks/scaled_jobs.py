@@ -46,13 +46,14 @@ def deleted_jobs(edits: Iterable[ObjectEdit], cluster: Sequence[Object], candida
             )
 
 
-def read_side_effects(source: str) -> tuple[StaticFinding, ...]:
-    """Return the findings that are stored beside a Simulation file, if there are any."""
+def read_side_effects(source: str, candidate: str) -> list[StaticFinding]:
+    """Return a candidate's findings that are stored beside a Simulation file, if there are any."""
     try:
         data = (Path(source).parent / SIDE_EFFECTS_FILE).read_bytes()
-        return msgspec.json.decode(data, type=tuple[StaticFinding, ...])
+        stored = msgspec.json.decode(data, type=list[StaticFinding])
     except (OSError, msgspec.DecodeError):
-        return ()
+        return []
+    return [effect for effect in stored if effect.candidate == candidate]
 
 
 def _is_running_job(value: Object, owner: Identity) -> bool:

@@ -11,7 +11,6 @@ from stowplan_autoscaling.diff.memory_metrics import off_memory
 from stowplan_autoscaling.diff.other_controllers import owner_assumptions, sidecar_assumptions
 from stowplan_autoscaling.diff.restarts import outdated_nodes
 from stowplan_autoscaling.experiment.amounts import share_of
-from stowplan_autoscaling.experiment.checks.migration import migration_notes
 from stowplan_autoscaling.experiment.monthly.weekdays import days_seen
 from stowplan_autoscaling.inputs.keys import Key
 from stowplan_autoscaling.loading.checks.run_times import RUN_TIME, without_run_time
@@ -67,8 +66,7 @@ def change_assumptions(
             *_of_workloads(change, loaded),
         ):
             about.setdefault(found, []).append(name)
-    of_move = [found for name in changes for found in migration_notes(plan.first, plan.loaded[name])]
-    return of_move + [
+    return [
         replace(found, is_decisive=True, candidates=tuple(names) if len(changes) > 1 else ())
         for found, names in about.items()
     ]

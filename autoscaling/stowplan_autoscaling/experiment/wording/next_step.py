@@ -15,10 +15,10 @@ from stowplan_autoscaling.inputs.keys import Key
 from stowplan_autoscaling.inputs.replica_bounds import SCALER_GROUPS
 from stowplan_autoscaling.loading.changed_fields import is_lower
 from stowplan_autoscaling.results.coverage import GapReport
-from stowplan_autoscaling.results.notes import MIGRATION_STEPS, Note
+from stowplan_autoscaling.results.notes import APPLY_STEPS, Note
 from stowplan_autoscaling.results.releases import AfterReleases
 from stowplan_autoscaling.results.report import FixEdit
-from stowplan_autoscaling.results.review import LOST_PROTECTION, REVERTED_LIMIT, ObjectChange, Review
+from stowplan_autoscaling.results.review import ObjectChange, Review, fixes_before_applying
 from stowplan_autoscaling.spec.errors import some_of
 from stowplan_autoscaling.spec.measures import family_of
 from stowplan_autoscaling.text.blocks import Paragraph
@@ -105,10 +105,9 @@ def _step(report: ComparisonReport, verdict: Verdict, asked: Asked, correction: 
         return "choose by what a shorter wait is worth to you, and plan that alternative alone", ""
     if not best:
         return "keep the cluster as it is, or plan other values", ""
-    side_effects = report.review.slowed if report.review else ()
-    if fixes := [effect.fix for effect in side_effects if effect.cause in {REVERTED_LIMIT, LOST_PROTECTION}]:
-        return f"{', and '.join(fixes)}. Then plan again", ""
-    if steps := _note_of(best[0], MIGRATION_STEPS):
+    if fixes := fixes_before_applying(report.review.slowed if report.review else ()):
+        return f"{fixes}. Then plan again", ""
+    if steps := _note_of(best[0], APPLY_STEPS):
         return f"{_condition(best[0])}{steps.remedy}", ""
     step, command = _to_apply(best[0], asked, is_alone=len(subjects) == 1)
     return _with_surge_advice(step, best[0]), command

@@ -7,8 +7,8 @@ from typing import Final, NamedTuple
 
 import numpy as np
 
+from stowplan_autoscaling.experiment.checks.change_checks import check_change
 from stowplan_autoscaling.experiment.checks.rollout import Releases, rollout_findings
-from stowplan_autoscaling.experiment.checks.static import static_findings
 from stowplan_autoscaling.experiment.measures.footprints import Footprint
 from stowplan_autoscaling.experiment.pricing.placement import MEMORY, PODS
 from stowplan_autoscaling.experiment.pricing.recorded import RecordedCluster
@@ -83,7 +83,9 @@ class ClusterChecks:
         if objections := [*self._tighter_packing(changed, after), *self._lack_of_room(changed, after)]:
             return objections
         tuned = self._trials.load(Trial(changes_in(changed)))
-        failed = {finding.workload: finding.message for finding in static_findings(self._trials.today, tuned)}
+        # Advice edits no scheduler, and comes from no manifest.
+        checked = check_change(self._trials.today, tuned, skip=["filters", "manifests"])
+        failed = {harm.workload: harm.message for harm in checked.harms}
         failed = failed or self._hanging_rollouts(changed, tuned, after)
         return [
             _Objection(name, message.rstrip("."), to_growth=True)

@@ -1,0 +1,41 @@
+"""The one list of checks for a change, which `plan`, `drill`, `tune` and the operator read."""
+
+from __future__ import annotations
+
+from collections.abc import Callable, Collection, Sequence
+from typing import TYPE_CHECKING, Literal
+
+from .checked import Checked
+from .filters import check_filters
+from .migration import check_migration
+from .scaled_jobs import read_side_effects
+from .static import static_findings
+
+if TYPE_CHECKING:
+    from stowplan_autoscaling.loading.load import LoadedSimulation
+    from stowplan_autoscaling.results.report import Misplacement
+
+CheckName = Literal["filters", "static", "manifests", "migration"]
+
+
+def check_change(
+    before: LoadedSimulation,
+    after: LoadedSimulation,
+    misplacements: Sequence[Misplacement] = (),
+    *,
+    skip: Collection[CheckName] = (),
+) -> Checked:
+    """Return what all checks but those in `skip` find. `after` comes from `against`, and its runs give the rest."""
+    checks: dict[CheckName, Callable[[], Checked]] = {
+        "filters": lambda: check_filters(after, misplacements),
+        "static": lambda: Checked(harms=static_findings(before, after)),
+        "manifests": lambda: Checked(side_effects=read_side_effects(after.source, after.candidate)),
+        "migration": lambda: check_migration(before, after),
+    }
+    results = [check() for name, check in checks.items() if name not in skip]
+    return Checked(
+        harms=tuple(harm for result in results for harm in result.harms),
+        side_effects=tuple(effect for result in results for effect in result.side_effects),
+        gaps=tuple(gap for result in results for gap in result.gaps),
+        notes=tuple(note for result in results for note in result.notes),
+    )
