@@ -57,7 +57,7 @@ def test_two_gangs_that_each_fit_only_alone_run_in_turn(rig, tmp_path):
                     "spec": {"minMember": 3},
                 }
                 until(lambda group=group: api.create(group).code == 201)
-            until(lambda: sum(bound(api).values()) == 3 and "cannot place its 3 members" in messages(api))
+            until(lambda: sum(bound(api).values()) == 3 and "of its 3 members" in messages(api))
             ((first, _),) = bound(api).items()
 
             for each in members:

@@ -269,6 +269,8 @@ class Placement:
         if self.scheduler.attempts.preparations.by_uid:
             return False  # the scheduler looks at their claims after a second
         gangs = self.scheduler.gangs
+        if gangs.settling.ends:
+            return False  # a running gang may soon need fewer members
         held = [binding.assumed for binding in self.scheduler.attempts.waiting.values()]
         if not all(map(gangs.is_waiting, held)):
             return False  # it waits for another Permit plugin, which has a deadline
