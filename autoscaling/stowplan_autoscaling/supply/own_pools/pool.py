@@ -47,6 +47,10 @@ class PoolState:
         self.has_too_large_pods = False
         self.unoffered_resources: set[str] = set()
         """The extended resources that Pending pods request, and that no new node of the pool would have."""
+        self.has_pods_with_claims = False
+        """Whether a Pending pod would fit on a new node but for its ResourceClaims."""
+        self.too_large_gangs: list[str] = []
+        """The keys of the gangs that it adds no node for, because all pools at their bounds cannot complete them."""
         self._registered: Counter[str | None] = Counter()
         self._used: Counter[str] = Counter()
 

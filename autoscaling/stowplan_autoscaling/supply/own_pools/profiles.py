@@ -78,6 +78,8 @@ class PodProfiles:
 
     def __init__(self, observation: Observation, find_owner: FindOwner) -> None:
         self.profiles = Profiles()
+        self.held_gangs: set[str] = set()
+        """The keys of the gangs that no new node would start."""
         self._observation = observation
         self._find_owner = find_owner
         self._gang_sizes: Counter[str] = Counter()
@@ -110,8 +112,14 @@ class PodProfiles:
     def needs_no_node(self, pod: PodInfo) -> bool:
         """Return whether no node would help a pod that a scheduler has found unschedulable."""
         name = self.scheduler_of(pod)
-        rules = self.profiles.rules.get(name)
-        return rules is not None and (name in self.profiles.frozen.values() or self._lacks_members(pod, rules))
+        is_frozen = name in self.profiles.rules and name in self.profiles.frozen.values()
+        return is_frozen or self.gang_of(pod) in self.held_gangs
+
+    def gang_of(self, pod: PodInfo) -> str:
+        """Return the key of a pod's gang, or an empty string if it has none or its profile ignores gangs."""
+        key = group_key(pod.pod)
+        rules = self.profiles.rules.get(self.scheduler_of(pod)) if key else None
+        return key if rules is not None and rules.has_gangs else ""
 
     def why_kept(self, pod: PodInfo) -> str:
         """Return why a running pod's replacement might stay Pending although it fits elsewhere, or an empty string."""
