@@ -3,9 +3,12 @@
 import json
 
 import pytest
+import yaml
 
+from gitops.helm import REPOSITORY
 from stowplan_autoscaling.experiment import LocalExecutor
 from stowplan_operator.planning import plan
+from stowplan_scheduler.gangs import LABEL
 from support import priced_clusters
 from support.drill_clusters import Cluster
 from support.pull_requests import CLASS, workload
@@ -53,6 +56,24 @@ def test_the_node_of_a_new_job_is_no_monthly_cost_and_hides_none(tmp_path, optio
     gate = "--max-cost-increase=1%", "--fail-on=harm,not-evaluated"
     text = priced_clusters.plan(tmp_path, full, "-q", "-f", tmp_path / "job.json", *gate, *options, code=code)
     assert "The cost of running Job shop/import once is not counted." in text
+
+
+@pytest.mark.slow
+def test_a_new_gang_saves_nothing_although_its_job_never_starts_without_the_pod_group(tmp_path):
+    train = job("train", cpu="3")
+    train["metadata"] |= {"namespace": "shop", "annotations": {"stowplan.io/run-time": "5m"}}
+    train["spec"] |= {"completions": 2, "parallelism": 2}
+    train["spec"]["template"]["metadata"]["labels"][LABEL] = "train"
+    train["spec"]["template"]["spec"]["schedulerName"] = "gangs"
+    group = {"apiVersion": "scheduling.x-k8s.io/v1alpha1", "kind": "PodGroup", "spec": {"minMember": 2}}
+    group["metadata"] = {"name": "train", "namespace": "shop"}
+    (tmp_path / "job.json").write_text(json.dumps({"apiVersion": "v1", "kind": "List", "items": [train, group]}))
+    profile = yaml.safe_load((REPOSITORY / "examples/profiles/gangs.yaml").read_text())
+    profile["metadata"]["uid"] = "gangs"
+    full = Cluster(3, ["on-demand"]).deployment("web", 9, cpu="1200m")
+    full.add(profile)
+    text = priced_clusters.plan(tmp_path, full, "-f", tmp_path / "job.json")
+    assert "The cost stays the same" in text
 
 
 @pytest.mark.parametrize(
