@@ -13,6 +13,7 @@ from typing import Final
 
 from stowplan_scheduler import objects as api
 from stowplan_scheduler.framework.cluster_event import Resource
+from stowplan_scheduler.objects.pod_group import NativePodGroup
 
 ApiObject = (
     api.Pod
@@ -35,6 +36,7 @@ ApiObject = (
     | api.DeviceTaintRule
     | api.ResourceClaim
     | api.PodGroup
+    | NativePodGroup
     | api.PriorityClass
 )
 """What a scheduler can be told of. Priority classes are resolved by admission; they are accepted and ignored."""
@@ -46,6 +48,7 @@ class WatchedKind:
 
     `versions`: those whose fields are the same, the one to watch first. `resource`: under which name plugins hear of
     its changes; None if no change of it wakes a pod. `optional`: a cluster may not serve it.
+    `live_only`: only workers watch it, and `name` is not the kind of its manifests.
     """
 
     type: type[ApiObject]
@@ -56,6 +59,7 @@ class WatchedKind:
     namespaced: bool = False
     resource: Resource | None = None
     optional: bool = False
+    live_only: bool = False
 
     @property
     def name(self) -> str:
@@ -104,6 +108,16 @@ KINDS: Final = (
         namespaced=True,
         resource=Resource.POD_GROUP,
         optional=True,
+    ),
+    WatchedKind(
+        NativePodGroup,
+        "podGroups",
+        "scheduling.k8s.io",
+        versions=("v1beta1",),
+        namespaced=True,
+        resource=Resource.NATIVE_POD_GROUP,
+        optional=True,
+        live_only=True,
     ),
     WatchedKind(
         api.DeviceTaintRule,

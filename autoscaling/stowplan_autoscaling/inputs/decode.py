@@ -56,6 +56,7 @@ KINDS: Final[Mapping[str, Kind]] = {
     **{
         kind.name: Kind(type=kind.type, group=kind.group, versions=kind.versions, namespaced=kind.namespaced)
         for kind in watched.KINDS
+        if not kind.live_only
     },
     "PriorityClass": Kind(type=PriorityClass, group="scheduling.k8s.io", namespaced=False),
     "ReplicaSet": Kind(type=ReplicaSet, group="apps", legacy_group="extensions"),

@@ -25,7 +25,8 @@ rules:
 - apiGroups: [resource.k8s.io]
   resources: [resourceclaims/binding, resourceclaims/status]
   verbs: [patch]
-- apiGroups: [scheduling.x-k8s.io]
+# Kubernetes' own gangs are read only to leave them to kube-scheduler.
+- apiGroups: [scheduling.k8s.io, scheduling.x-k8s.io]
   resources: [podgroups]
   verbs: [list, watch]
 - apiGroups: [storage.k8s.io]

@@ -31,6 +31,11 @@ spec:
     expression: >-
       !(object.spec.?priorityClassName.orValue('') in ['system-node-critical', 'system-cluster-critical'])
       && !object.metadata.?ownerReferences.orValue([]).exists(owner, owner.kind == 'DaemonSet')
+  # Its PodGroup may be one of Kubernetes' own gangs, which only kube-scheduler starts together.
+  - name: pod-has-no-native-group
+    expression: >-
+      !has(object.spec.schedulingGroup)
+      || object.metadata.?labels[?'scheduling.x-k8s.io/pod-group'].orValue('') != ''
   - name: profile-binds-pods
     expression: params.?status.?running.?mode.orValue('') == 'Active'
   # The status is stale while no operator runs, so a pause or a deletion must work without it.

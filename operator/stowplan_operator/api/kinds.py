@@ -62,6 +62,7 @@ NODES: Final = _watched(BY_NAME["Node"])
 VOLUMES: Final = _watched(BY_NAME["PersistentVolume"])
 CLAIMS: Final = _watched(BY_NAME["PersistentVolumeClaim"])
 RESOURCE_CLAIMS: Final = _watched(BY_NAME["ResourceClaim"])
+NATIVE_GROUPS: Final = _watched(BY_NAME["NativePodGroup"])
 PODS: Final = _watched(BY_NAME["Pod"], "status.phase!=Succeeded,status.phase!=Failed")
 """Pods that have not ended: what kube-scheduler's informer selects (NewInformerFactory, pkg/scheduler/scheduler.go)."""
 

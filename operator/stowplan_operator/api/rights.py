@@ -15,7 +15,7 @@ from typing import Any, Final
 
 import msgspec
 
-from .kinds import RESOURCE_CLAIMS, WATCHED
+from .kinds import NATIVE_GROUPS, RESOURCE_CLAIMS, WATCHED
 
 
 class Scope(StrEnum):
@@ -49,6 +49,16 @@ class Right(msgspec.Struct, frozen=True, kw_only=True, order=True):
     def is_for_devices(self) -> bool:
         """Whether only pods with devices need it; a worker schedules all others without."""
         return self.group == RESOURCE_CLAIMS.group
+
+    @property
+    def is_for_native_gangs(self) -> bool:
+        """Whether it only serves to recognize Kubernetes' own gangs; a worker schedules all pods without."""
+        return (self.group, self.resource) == (NATIVE_GROUPS.group, NATIVE_GROUPS.plural)
+
+    @property
+    def is_essential(self) -> bool:
+        """Whether nothing is scheduled without it."""
+        return not (self.is_for_devices or self.is_for_native_gangs)
 
     def attributes(self, own_namespace: str) -> dict[str, Any]:
         """The resourceAttributes of a SelfSubjectAccessReview."""

@@ -72,5 +72,5 @@ async def _rights(client: ApiClient, namespace: str, rights: Sequence[Right]) ->
     found = await review(client, namespace, rights)
     if found.failure is not None:
         return f"its RBAC permissions cannot be checked: {found.failure.message}"
-    denied = tuple(right for right in found.denied if not right.is_for_devices)
+    denied = tuple(right for right in found.denied if right.is_essential)
     return may_not("the operator", denied) if denied else ""

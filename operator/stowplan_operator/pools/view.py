@@ -44,10 +44,12 @@ class _Job(ApiStruct, frozen=True, kw_only=True):
     spec: _JobSpec = _JobSpec()
 
 
+_GRANTED: Final = {(right.group, right.resource) for right in POOLS}
+
 KINDS: Final = (
     Resource(kind="DaemonSet", plural="daemonsets", group="apps", type=DaemonSet),
     Resource(kind="Job", plural="jobs", group="batch", type=_Job),
-    *(each for each in WATCHED if each.kind != "Pod" and any(right.resource == each.plural for right in POOLS)),
+    *(each for each in WATCHED if each.kind != "Pod" and (each.group, each.plural) in _GRANTED),
     msgspec.structs.replace(PODS, type=LivePod),
 )
 """Without devices: a pod with a ResourceClaim fits nowhere, so it gets no new node and keeps the one that it has."""

@@ -28,6 +28,7 @@ from stowplan_scheduler.effects import Observe
 from stowplan_scheduler.events import WATCHED, Event, ObjectAdded, ObjectDeleted, ObjectUpdated, TimerFired
 from stowplan_scheduler.framework.cluster_event import Action, ClusterEvent, Resource
 from stowplan_scheduler.objects import Namespace, Node, Pod
+from stowplan_scheduler.objects.pod_group import NativePodGroup
 from stowplan_scheduler.quantity import QuantityError
 from stowplan_scheduler.queue import Place, earlier
 from stowplan_scheduler.resources import is_resize_deferred
@@ -264,6 +265,9 @@ class WorkerMachine:
         Takes no notice of an older version than one before.
         """
         self._versions[kind] = max(version, self._versions.get(kind, 0))
+        if kind == NativePodGroup.__name__:
+            # A kind that is not served, or that RBAC forbids, is reported as empty and without a version.
+            self.scheduler.stores.has_native_groups = version > 0
         if not self._is_fresh:
             self._look_for_freshness()
         return self._flush(now)

@@ -8,6 +8,7 @@ from typing import TYPE_CHECKING, Final
 import msgspec
 
 from stowplan_scheduler.defaulting import DEFAULT_SCHEDULER_NAME
+from stowplan_scheduler.native_gangs import is_left_unrouted
 
 from .settings import Mode
 
@@ -91,6 +92,7 @@ def _is_left_alone(pod: Pod) -> bool:
         bool(pod.spec.node_name)
         or pod.spec.priority_class_name in _CRITICAL
         or pod.metadata.labels.get(_OPT_OUT_LABEL) == "false"
+        or is_left_unrouted(pod)
         or any(owner.kind == "DaemonSet" for owner in pod.metadata.owner_references)
     )
 

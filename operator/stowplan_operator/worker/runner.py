@@ -31,6 +31,7 @@ from stowplan_operator.api.client import USER_AGENT, ApiClient
 from stowplan_operator.api.connection import Connection
 from stowplan_operator.api.election import ElectionSettings
 from stowplan_operator.api.events import EventWriter
+from stowplan_operator.api.kinds import NATIVE_GROUPS
 from stowplan_operator.api.lease_runner import Leadership, LeaseRunner, new_identity
 from stowplan_operator.api.store import Change, number_of
 from stowplan_operator.garbage import relax_collector
@@ -132,7 +133,9 @@ class Worker:
         self._events = EventWriter(
             self._client, "stowplan-worker", instance, writers=EVENT_WRITERS, queued=EVENTS_QUEUED
         )
-        self._informers = Informers(self._client, self, on_devices=self._devices_changed)
+        self._informers = Informers(
+            self._client, self, on_devices=self._devices_changed, dispensable=[NATIVE_GROUPS.kind]
+        )
         self._extenders = ExtenderCalls(self._client, options.urls, self._metrics)
         self._extenders.configure(loaded.scheduler.extenders)
         self._carrier = Carrier(

@@ -64,10 +64,13 @@ class SelfCheck:
             if self._lease.enabled and await is_missing(self._client, self._lease.namespace, self._lease.name):
                 namespace = self._lease.namespace
                 return f"there is no namespace {namespace} for its Lease: kubectl create namespace {namespace}"
-            if denied := tuple(right for right in found.denied if not right.is_for_devices):
+            if denied := tuple(right for right in found.denied if right.is_essential):
                 return _lacks(denied)
-            if found.denied:
-                log.warning("devices cannot be allocated", extra={"error": may_not("the worker", found.denied)})
+            if devices := [right for right in found.denied if right.is_for_devices]:
+                log.warning("devices cannot be allocated", extra={"error": may_not("the worker", devices)})
+            if gangs := [right for right in found.denied if right.is_for_native_gangs]:
+                error = may_not("the worker", gangs)
+                log.warning("the pods of Kubernetes' own gangs are bound one by one", extra={"error": error})
             return ""
         if found.failure.is_unknown or found.failure.status >= 500:
             return f"the API server {self._client.connection.server} does not answer: {found.failure.message}"

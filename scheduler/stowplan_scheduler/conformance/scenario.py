@@ -21,7 +21,7 @@ from stowplan_scheduler.versions import DEFAULT_VERSION, KubernetesVersion
 
 LISTS: tuple[tuple[str, type[ApiObject]], ...] = (
     ("priorityClasses", PriorityClass),
-    *((kind.plural, kind.type) for kind in WATCHED_KINDS),
+    *((kind.plural, kind.type) for kind in WATCHED_KINDS if not kind.live_only),
 )
 """Lists of a scenario and their kinds, in the order of creation."""
 

@@ -59,6 +59,8 @@ class Stores:
     devices: DeviceIndex = field(default_factory=DeviceIndex)
     kubernetes: KubernetesVersion = DEFAULT_VERSION
     """The release whose rules the plugins follow."""
+    has_native_groups: bool = False
+    """Whether the PodGroups of scheduling.k8s.io are watched. If not, their pods are scheduled like any other."""
     _by_type: dict[type, dict[str, Any]] = field(init=False, repr=False)
 
     def __post_init__(self) -> None:

@@ -58,6 +58,7 @@ class Resource(StrEnum):
     RESOURCE_SLICE = "resource.k8s.io/ResourceSlice"
     DEVICE_CLASS = "resource.k8s.io/DeviceClass"
     POD_GROUP = "podgroups.v1alpha1.scheduling.x-k8s.io"
+    NATIVE_POD_GROUP = "scheduling.k8s.io/PodGroup"
     WILDCARD = "*"
 
 

@@ -247,6 +247,12 @@ class PodResourceClaim(ApiStruct, frozen=True, kw_only=True):
     resource_claim_template_name: str | None = None
 
 
+class PodSchedulingGroup(ApiStruct, frozen=True, kw_only=True):
+    """spec.schedulingGroup."""
+
+    pod_group_name: str = ""
+
+
 class PodSpec(ApiStruct, frozen=True, kw_only=True):
     """spec of a pod."""
 
@@ -272,6 +278,7 @@ class PodSpec(ApiStruct, frozen=True, kw_only=True):
     termination_grace_period_seconds: int | None = None
     service_account_name: str = ""
     runtime_class_name: str | None = None
+    scheduling_group: PodSchedulingGroup | None = None
 
 
 class PodCondition(ApiStruct, frozen=True, kw_only=True):

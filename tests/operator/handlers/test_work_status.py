@@ -13,6 +13,7 @@ from stowplan_operator.handlers.profiles.work_status import HOLD_MINUTES
 from stowplan_operator.resources.profile_status import SchedulerProfileStatus
 from stowplan_operator.worker.settings import Mode
 from stowplan_scheduler.objects import Namespace, ObjectMeta, OwnerReference
+from stowplan_scheduler.objects.pod import PodSchedulingGroup
 from stowplan_scheduler.timestamps import format_time
 from support import machines
 from support.machines import Desk, small, waiting
@@ -171,6 +172,7 @@ def test_removing_the_label_ends_the_report():
         {"where": "stowplan-system"},
         {"where": "unlabelled"},
         {"node_name": "n1"},
+        {"scheduling_group": PodSchedulingGroup(pod_group_name="train")},
         {"priority_class_name": "system-cluster-critical"},
         {"metadata": {"labels": {"stowplan.io/route": "false"}}},
         {"metadata": {"owner_references": (OwnerReference(kind="DaemonSet", name="agent"),)}},

@@ -167,3 +167,14 @@ def test_what_passes_soon_is_not_told_at_all(own_log: pytest.LogCaptureFixture) 
     asyncio.run(check.run())
     assert own_log.records == []
     assert check.problem == ""
+
+
+def test_a_role_without_native_pod_groups_is_a_warning_only(caplog):
+    class OldRole(Server):
+        async def call(self, call):
+            if b'"scheduling.k8s.io"' in (call.body or b""):
+                return Reply(status=201, body=encode({"status": {"allowed": False}}))
+            return await super().call(call)
+
+    assert look(OldRole()) == ""
+    assert caplog.messages == ["the pods of Kubernetes' own gangs are bound one by one"]

@@ -6,6 +6,7 @@ from typing import Final
 
 from stowplan_autoscaling.cluster.pods import ClusterPod
 from stowplan_scheduler.defaulting import DEFAULT_SCHEDULER_NAME
+from stowplan_scheduler.native_gangs import is_left_unrouted
 from stowplan_scheduler.objects import Pod
 
 PROFILE_LABEL: Final = "stowplan.io/profile"
@@ -28,5 +29,6 @@ def is_exempt(pod: Pod) -> bool:
     return (
         pod.spec.priority_class_name in CRITICAL_CLASSES
         or pod.metadata.labels.get(OPT_OUT_LABEL) == "false"
+        or is_left_unrouted(pod)
         or any(owner.kind == "DaemonSet" for owner in pod.metadata.owner_references)
     )
