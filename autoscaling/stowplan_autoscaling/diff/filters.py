@@ -6,7 +6,7 @@ from collections import defaultdict
 from typing import TYPE_CHECKING
 
 from stowplan_autoscaling.loading.schedulers.dropped import DroppedFilter, DroppedFilters
-from stowplan_scheduler.config.filters import lost_filters
+from stowplan_scheduler.config.filters import FIT, has_filter, ignored_resources, lost_filters
 from stowplan_scheduler.defaulting import DEFAULT_SCHEDULER_NAME
 
 from .scheduling import profiles_by_workload
@@ -46,7 +46,8 @@ def _dropped_filters(before: LoadedSimulation, after: LoadedSimulation) -> Dropp
             profile=profile,
             plugin=plugin,
             workloads=tuple(sorted(workloads)),
-            lacks_only_pre_filter=plugin in new[profile].points["filter"],
+            lacks_only_pre_filter=plugin in new[profile].points["filter"] and not has_filter(new[profile], plugin),
+            ignored=tuple(ignored_resources(new[profile])) if plugin == FIT else (),
         )
         for (profile, plugin), workloads in losers.items()
     )

@@ -179,6 +179,17 @@ def profiles_by_workload(loaded: LoadedSimulation) -> dict[str, str]:
     return profiles | _profiles_of_arrivals(loaded)
 
 
+def newly_routed(before: LoadedSimulation, after: LoadedSimulation) -> set[str]:
+    """Return the workloads whose next pods a new route of their namespace gives to a profile."""
+    routes = {namespace: name for namespace, name in after.routes.items() if before.routes.get(namespace) != name}
+    return {
+        manifest.described
+        for manifest in after.written
+        if manifest.namespace in routes and (template := template_of(manifest))
+        if _profile_of(template, manifest.namespace, after) == routes[manifest.namespace]
+    }
+
+
 def _affinity_labels(loaded: LoadedSimulation) -> Iterator[str]:
     """Yield the node labels that the addedAffinity of any profile names."""
     for profile in loaded.profiles.values():

@@ -9,6 +9,7 @@ import msgspec
 from pydantic.alias_generators import to_camel
 
 from stowplan_autoscaling.inputs.leaves import Leaf, Object, changed_leaves
+from stowplan_autoscaling.loading.owners import at, entries
 from stowplan_scheduler.defaulting import DEFAULT_SCHEDULER_NAME
 
 if TYPE_CHECKING:
@@ -55,15 +56,40 @@ def changed_profiles(
     A profile that only one side has is compared with the other's default profile, so that only its own settings show.
     """
     old, new = _profiles(before), _profiles(after)
+    sorters = {plugin for side in (old, new) for profile in side.values() for plugin in _enabled(profile, "queueSort")}
+    shared: list[Leaf] = []
+    is_queue_listed = False
     for name in old | new:
         was, now = (
             side.get(name) or {**side.get(DEFAULT_SCHEDULER_NAME, {}), "schedulerName": None} for side in (old, new)
         )
-        for leaf in _differences(was, now):
+        leaves = _differences(was, now)
+        if (
+            name in old
+            and name in new
+            and sorters.isdisjoint(_enabled(was, "multiPoint") | _enabled(now, "multiPoint"))
+        ):
+            # All profiles of a simulation get the queue sort of one, which is no edit of the others.
+            own = _differences(_without_queue(was, sorters), _without_queue(now, sorters))
+            shared, leaves = [leaf for leaf in leaves if leaf not in own] or shared, own
+        else:
+            is_queue_listed = is_queue_listed or bool(leaves)
+        for leaf in leaves:
             yield name, leaf
         first, second = (str(dict(side.score_versions).get(name, side.kubernetes)) for side in (before, after))
         if name in old and name in new and first != second and before.kubernetes == after.kubernetes:
             yield name, Leaf(("kubernetesVersion",), "kubernetesVersion", first, second)
+    if not is_queue_listed:
+        yield from (("", leaf) for leaf in shared)
+
+
+def _enabled(profile: Object, point: str) -> set[str]:
+    return {plugin["name"] for plugin in entries(at(profile, "plugins", point), "enabled")}
+
+
+def _without_queue(profile: Object, sorters: set[str]) -> Object:
+    settings = [entry for entry in entries(profile, "pluginConfig") if entry["name"] not in sorters]
+    return {**profile, "plugins": {**at(profile, "plugins"), "queueSort": None}, "pluginConfig": settings}
 
 
 def changed_routes(before: Mapping[str, str], after: Mapping[str, str]) -> Iterator[tuple[str, Leaf]]:

@@ -50,7 +50,8 @@ def guessed_workloads(kind: str, loaded: LoadedSimulation, recovery: Recovery) -
 def without_unknown_nodes(kind: str, loaded: LoadedSimulation, recovery: Recovery) -> tuple[Recovery, list[Gap]]:
     """Return the recovery with a gap in place of the harm to pods that lack a node which the provider may create."""
     gaps = []
-    for provider in (gap for gap in loaded.gaps if gap.code in {"nodes-on-demand", "type-not-known"}):
+    providers = [gap for gap in loaded.gaps if gap.code in {"nodes-on-demand", "type-not-known"}]
+    for provider in (*providers, *loaded.scheduler_gaps):
         stranded = [
             harm
             for harm in recovery.harms
@@ -204,6 +205,8 @@ def gaps_of(kind: str, loaded: LoadedSimulation, nodes: Sequence[NodeShare], rec
         if each.reason == reasons.NO_CONTROLLER and need.manager == each.workload:
             if each.workload in struck and kind != "traffic" and not need.is_understood:
                 unknown.append(each.workload)
+            continue
+        if each.reason in reasons.OF_SCHEDULERS and Key.parse(each.workload).kind == "DaemonSet":
             continue
         is_scaler = each.reason == reasons.AUTOSCALER
         # A bare pod causes no gap, because it is known not to come back.

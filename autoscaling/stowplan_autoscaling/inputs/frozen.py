@@ -6,11 +6,15 @@ from typing import Final
 
 import msgspec
 
+from stowplan_autoscaling.inputs.keys import Key
 from stowplan_autoscaling.text.terms import Term, field_advice
 
 NO_CONTROLLER: Final = "no-controller"
 AUTOSCALER: Final = "autoscaler"
 OTHER_SCHEDULER: Final = "other-scheduler"
+EXTENDER: Final = "extender"
+OF_SCHEDULERS: Final = (OTHER_SCHEDULER, EXTENDER)
+"""The reasons of the pods that a run cannot place."""
 FARGATE: Final = "fargate"
 RESOURCE_CLAIMS: Final = "resource-claims"
 SCHEDULE: Final = "schedule"
@@ -23,6 +27,7 @@ _HEADINGS: Final = {
     AUTOSCALER: "autoscalers that cannot be modelled are left out",
     NO_CONTROLLER: "pods without their controller",
     OTHER_SCHEDULER: "pods of another scheduler",
+    EXTENDER: "pods of a scheduler extender",
     FARGATE: "pods on Fargate",
     RESOURCE_CLAIMS: "pods with resource claims that cannot be allocated",
     SCHEDULE: "CronJobs whose schedule cannot be read",
@@ -37,6 +42,7 @@ def _usual_remedy(reason: str) -> str:
         AUTOSCALER: "plan with Prometheus history that has its metric, once the autoscaler has run",
         NO_CONTROLLER: f"take a whole snapshot with `stowplan snapshot`{or_model_it}",
         OTHER_SCHEDULER: f"add its scheduler's profile with {Term.PROFILES}",
+        EXTENDER: "try it on a test cluster, since no simulation calls that extender",
         FARGATE: "work out its cost from the number and size of its pods",
         RESOURCE_CLAIMS: "take a snapshot that has the ResourceSlices and DeviceClasses",
         SCHEDULE: "correct its schedule",
@@ -78,6 +84,12 @@ class Frozen(msgspec.Struct, frozen=True, kw_only=True, rename="camel"):
     cpu_share: float
     memory_share: float
     workloads: tuple[FrozenWorkload, ...]
+
+    @property
+    def of_other_schedulers(self) -> dict[str, FrozenWorkload]:
+        """Return the workloads whose pods a run cannot place, by name. Those of DaemonSets have their node."""
+        unplaced = (frozen for frozen in self.workloads if frozen.reason in OF_SCHEDULERS)
+        return {frozen.workload: frozen for frozen in unplaced if Key.parse(frozen.workload).kind != "DaemonSet"}
 
     @property
     def is_notable(self) -> bool:

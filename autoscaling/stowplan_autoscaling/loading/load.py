@@ -31,7 +31,7 @@ from stowplan_autoscaling.spec.candidates import (
     with_candidates_as_given,
 )
 from stowplan_autoscaling.spec.errors import field_error, near
-from stowplan_autoscaling.spec.gaps import Notices
+from stowplan_autoscaling.spec.gaps import Notices, new_gap
 from stowplan_autoscaling.spec.merging import check_removals, merged
 from stowplan_autoscaling.spec.notes import Note
 from stowplan_autoscaling.spec.option_terms import terms_of
@@ -147,6 +147,8 @@ class LoadedSimulation:
     """The scheduler names that kube-scheduler serves, and no SchedulerProfile."""
     worker_names: frozenset[str] = frozenset()
     """The scheduler names that are known to belong to a SchedulerProfile."""
+    uncalled_extenders: Mapping[str, list[list[str]]] = field(default_factory=dict)
+    """By schedulerName, the managed resources of each extender that the real cluster has and a run lacks."""
     webhooks: tuple[Webhook, ...] = ()
     """The admission webhooks that refuse new pods when they cannot be called."""
     file_digests: tuple[str, ...] = ()
@@ -188,6 +190,14 @@ class LoadedSimulation:
         """Return the scheduler's profiles by their names, resolved with the installed plugins."""
         resolved = effective_profiles(self.scheduler, plugin_traits(self.third_party))
         return {profile.scheduler_name: profile for profile in resolved}
+
+    @property
+    def scheduler_gaps(self) -> list[Gap]:
+        """Return a gap for each workload whose pods the real cluster may place where a run finds no node."""
+        return [
+            new_gap("workload-frozen", frozen.cause, remedy=frozen.remedy, workloads=[name])
+            for name, frozen in (self.frozen.of_other_schedulers if self.frozen else {}).items()
+        ]
 
     def with_seed(self, seed: int) -> LoadedSimulation:
         """Return what loading it with another seed would, provided that it `is_reseedable`."""
@@ -424,7 +434,10 @@ def _loaded(
     reader = TimelineReader(spec, files, manifests.objects)
     manifests.objects += reader.templates()
     base_objects = manifests.objects
-    ready = prepared(manifests, Setting(spec=spec, scheduler=scheduler), Setting(spec=base, scheduler=first), candidate)
+    # The extenders of the Simulation's own configuration are called.
+    uncalled = {} if scheduler.extenders else running.extenders
+    wanted, unchanged = Setting(spec=spec, scheduler=scheduler), Setting(spec=base, scheduler=first)
+    ready = prepared(manifests, wanted, unchanged, candidate, uncalled, third_party)
     spec, scheduler = ready.spec, with_worker_versions(ready.scheduler, ready.spec, running)
     place_of_frozen = len(warnings)
     warnings += ready.warnings
@@ -504,6 +517,7 @@ def _loaded(
         paused_schedulers=tuple(running.paused),
         kube_scheduler_names=frozenset({DEFAULT_SCHEDULER_NAME, *running.kube_profiles}) - worker_names,
         worker_names=worker_names,
+        uncalled_extenders=uncalled,
         knows_scheduler=DEFAULT_SCHEDULER_NAME in running.profiles,
         recording=recording,
         timeline=timeline,

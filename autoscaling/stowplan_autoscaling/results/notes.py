@@ -9,6 +9,7 @@ from stowplan_autoscaling.spec.notes import Note as Note  # noqa: PLC0414
 
 APPLY_STEPS: Final = "migration-steps"
 """The code of a check's note whose remedy is the next step, in the place of "apply it". Stored results have it."""
+GPU_SLOTS: Final = "gpu-slots"
 
 AnswerKind = Literal["cluster", "manifests", "change", "ranking", "tune", "drill", "status"]
 

@@ -174,6 +174,12 @@ GAP_CODES: Final[Mapping[str, GapCode]] = {
         remedy="if it recreates them under their names, annotate the pods with stowplan.io/min-ready: the number that "
         "must be ready",
     ),
+    "queues-differ": GapCode(
+        "With the change, two profiles have different queue sorts other than PrioritySort, or different `args` for one",
+        remedy="give both the same queue sort, or try the profile in Shadow mode",
+        part="change",
+        bears_on="Always",
+    ),
     "workload-frozen": GapCode(
         "The change or drill affects a [frozen](workloads.md#what-is-frozen) workload",
         brief="the change affects a workload whose replicas cannot be simulated",

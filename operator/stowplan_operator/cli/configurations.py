@@ -43,7 +43,7 @@ class Named:
         """
         if self.of_resources is None:
             return self
-        from stowplan_autoscaling.loading.schedulers.running_profiles import sharing_a_queue
+        from stowplan_autoscaling.loading.schedulers.one_queue import sharing_a_queue
         from stowplan_scheduler.config import ConfigurationError, load_configuration
         from stowplan_scheduler.defaulting import DEFAULT_SCHEDULER_NAME
         from stowplan_scheduler.profiles import plugin_traits
@@ -54,7 +54,10 @@ class Named:
             return self
         settings = profiles[0] if len(names) == 1 and names.isdisjoint(scheduler_names) else {}
         profiles.append({**settings, "schedulerName": DEFAULT_SCHEDULER_NAME})
-        document, traits = {**self.of_resources, "profiles": sharing_a_queue(profiles)}, plugin_traits(third_party)
+        document, traits = (
+            {**self.of_resources, "profiles": sharing_a_queue(profiles, third_party)},
+            plugin_traits(third_party),
+        )
         try:
             config = load_configuration(document, extra_plugins=traits, kubernetes=self.config.kubernetes)
         except ConfigurationError as error:

@@ -358,8 +358,8 @@ class Steps:
             except InputError:
                 # The history may supply what is missing. If not, the later steps report it with the user's file names.
                 return None
-        # The proposal has the side effects of its manifests itself.
-        return list(check_change(before, against(before, after), skip=["manifests"]).harms)
+        # Only harm ends a plan here, and these two checks find none.
+        return list(check_change(before, against(before, after), skip=["manifests", "schedulers"]).harms)
 
 
 def fit_simulation(

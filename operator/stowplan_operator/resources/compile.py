@@ -38,6 +38,8 @@ _HASH_DIGITS: Final = 16
 
 NO_PLUGINS: Final[Mapping[str, PluginFactory]] = MappingProxyType({})
 
+NOT_CALLED: Final = "are not called in this simulation, and it would place pods differently without them"
+
 _OF_PROFILE: Final = re.compile(r"^profiles\[[0-9]+\]\.?")
 _COUNTS: Final = (
     ("queue sort plugin", "spec.plugins.queueSort"),
@@ -71,8 +73,7 @@ def compile_for_simulation(
 ) -> dict[str, Any]:
     """As `compile_profile`, for a simulation that nobody has allowed to call extenders. Raises ProfileError."""
     if profile.spec.extenders:
-        message = "are not called in this simulation, and it would place pods differently without them"
-        raise ProfileError([ProfileProblem("spec.extenders", message)])
+        raise ProfileError([ProfileProblem("spec.extenders", NOT_CALLED)])
     return compile_profile(profile, third_party, None)
 
 

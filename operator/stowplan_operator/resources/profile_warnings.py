@@ -9,6 +9,7 @@ from typing import Any, Final
 from stowplan_autoscaling.inputs.errors import shown
 from stowplan_autoscaling.loading.schedulers.weights import MORE_WEIGHT, weak_packing
 from stowplan_scheduler.config import BUNDLED, REGISTRY, EffectiveProfile, effective_profiles, load_configuration
+from stowplan_scheduler.config.filters import ignored_resources
 from stowplan_scheduler.config.plugin_args import (
     NodeResourcesBalancedAllocationArgs,
     NodeResourcesFitArgs,
@@ -20,7 +21,7 @@ from stowplan_scheduler.framework.scoring import lacking_pre_score
 from stowplan_scheduler.names import is_scalar_resource
 from stowplan_scheduler.profiles import plugin_traits
 
-from .documents import configuration_of, profile_document
+from .documents import configuration_of, extenders_of, profile_document
 from .filter_warnings import filter_warnings
 from .problems import ProfileProblem
 from .scheduler_profile import ALL, FIT, SchedulerProfileSpec
@@ -36,7 +37,9 @@ class WeightWarning(ProfileProblem):
 def profile_warnings(spec: SchedulerProfileSpec, third_party: Mapping[str, PluginFactory]) -> list[ProfileProblem]:
     """Return the warnings about a SchedulerProfile that compiles."""
     written, traits = profile_document(spec), plugin_traits(third_party)
-    config = load_configuration(configuration_of([written]), extra_plugins=traits, kubernetes=spec.kubernetes)
+    config = load_configuration(
+        configuration_of([written], extenders_of(spec)), extra_plugins=traits, kubernetes=spec.kubernetes
+    )
     (profile,) = effective_profiles(config, traits)
     args_fields = _args_fields(written, "spec")
     if spec.scoring_strategy is not None:
@@ -95,6 +98,9 @@ def _of_args(profile: EffectiveProfile, args_fields: Mapping[str, str]) -> Itera
         yield from _of_resources(balance.resources, args_fields[_BALANCE])
     if FIT not in args_fields:
         return
+    if ignored := ignored_resources(profile):
+        effect = f"{FIT} ignores {', '.join(ignored)}, which no extender manages"
+        yield ProfileProblem(args_fields[FIT], f"{effect}, so pods can be bound to nodes that lack it")
     if not isinstance(fit, NodeResourcesFitArgs) or fit.scoring_strategy is None:
         cure = "plugins: {multiPoint: {enabled: [{name: NodeResourcesFit, weight: 10}]}}"
         yield ProfileProblem(args_fields[FIT], f"{FIT} is disabled, so its settings do nothing. Add `{cure}`")

@@ -19,7 +19,12 @@ from stowplan_autoscaling.inputs.errors import InputError
 from stowplan_autoscaling.inputs.scheduler_files import in_v1
 from stowplan_autoscaling.loading.load import check_simulation
 from stowplan_autoscaling.loading.owners import at
-from stowplan_autoscaling.loading.schedulers.running import running_schedulers, with_snapshot_data
+from stowplan_autoscaling.loading.schedulers.running import (
+    managed_resources,
+    running_schedulers,
+    with_extenders_of,
+    with_snapshot_data,
+)
 from stowplan_autoscaling.loading.schedulers.running_profiles import in_one_scheduler
 from stowplan_autoscaling.loading.schema.kinds import KINDS
 from stowplan_autoscaling.spec.merging import merged
@@ -67,13 +72,11 @@ class LiveSources(SimulationSources):
         if not self.profiles:
             return cluster.objects
         # The snapshot's notes are about the specs that are replaced.
-        cluster.listing.notes[:] = [
-            f"the profile {profile['schedulerName']} runs without its extenders"
-            for profile in self.profiles
-            if profile.get("extenders")
-        ]
+        cluster.listing.notes.clear()
         active = configuration_of(compiled(profile, self.third_party) for profile in self.profiles)
-        return with_snapshot_data(cluster.objects, {config_maps.SCHEDULER_CONFIGURATION: active})
+        extenders = {spec["schedulerName"]: managed_resources(spec.get("extenders") or ()) for spec in self.profiles}
+        objects = with_snapshot_data(cluster.objects, {config_maps.SCHEDULER_CONFIGURATION: active})
+        return with_extenders_of(objects, extenders)
 
     def fit(
         self, objects: Sequence[Object], history: History | None, change: Change | None, settings: Settings,
@@ -90,7 +93,7 @@ class LiveSources(SimulationSources):
         running = running_schedulers(objects, self.third_party)
         if candidates and running.profiles and not own.get("schedulerProfiles"):
             # A candidate may patch a part of a running profile.
-            spec["schedulerProfiles"] = {"configuration": in_one_scheduler(running)}
+            spec["schedulerProfiles"] = {"configuration": in_one_scheduler(running, self.third_party)}
         if candidates or not _WITHOUT_FILES.issuperset(own):
             self._check({**spec, "candidates": candidates or []}, files)
         if change is not None:

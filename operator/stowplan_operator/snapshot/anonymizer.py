@@ -16,6 +16,7 @@ from stowplan_autoscaling.fitting.jobs.pod_groups import is_generated
 from stowplan_autoscaling.inputs.config_maps import (
     AUTOSCALER_PRIORITIES,
     CILIUM,
+    EXTENDERS,
     KUBE_SCHEDULER,
     PAUSED_SCHEDULERS,
     PROFILE_NAMES,
@@ -164,6 +165,12 @@ class Anonymizer:
         if WORKER_VERSIONS in data:
             versions = json.loads(data[WORKER_VERSIONS]).items()
             result[WORKER_VERSIONS] = json.dumps({self.name(name): version for name, version in versions})
+        if EXTENDERS in data:
+            extenders = {
+                self.name(name): [[self._resource(resource) for resource in managed] for managed in own]
+                for name, own in json.loads(data[EXTENDERS]).items()
+            }
+            result[EXTENDERS] = json.dumps(extenders)
         if UNLISTED in data:
             result[UNLISTED] = json.dumps(dict.fromkeys(unlisted_in(data), "its message is withheld"))
         return result

@@ -17,12 +17,14 @@ import msgspec
 from stowplan_autoscaling.fitting.events.keeping import EventKeeper
 from stowplan_autoscaling.inputs import config_maps
 from stowplan_autoscaling.inputs.formats.atomic import replacing
-from stowplan_autoscaling.loading.schedulers.running import is_routing_policy
+from stowplan_autoscaling.loading.schedulers.running import is_routing_policy, managed_resources
 from stowplan_autoscaling.loading.schema.kinds import ADMISSION_POLICIES, KINDS, ObjectKind
 from stowplan_autoscaling.text.reader_role import BIND_READER_ROLE
 from stowplan_operator.api.connection import Connection
-from stowplan_operator.resources import ProfileError, compile_for_simulation, configuration_of, read_profile
+from stowplan_operator.resources import ProfileError, compile_profile, configuration_of, read_profile
+from stowplan_operator.resources.documents import extenders_of
 from stowplan_operator.resources.profile_status import LEFT_OUT, lacks_scheduler
+from stowplan_scheduler.plugins.registry import load_third_party
 
 from .anonymizer import Anonymizer
 from .events import list_events
@@ -164,6 +166,7 @@ def _active(profiles: list[Object], result: SnapshotResult) -> dict[str, str]:
     names: dict[str, str] = {}
     versions: dict[str, str] = {}
     found: dict[str, dict[str, Any]] = {}
+    extenders: dict[str, list[list[str]]] = {}
     paused: set[str] = set()
     # Of two profiles with one schedulerName, the older runs.
     for value in sorted(profiles, key=lambda each: each["metadata"].get("creationTimestamp", "")):
@@ -173,7 +176,8 @@ def _active(profiles: list[Object], result: SnapshotResult) -> dict[str, str]:
         try:
             profile = read_profile(value)
             if profile.spec.rollout.mode == "Active":
-                found.setdefault(profile.spec.scheduler_name, compile_for_simulation(profile))
+                found.setdefault(profile.spec.scheduler_name, compile_profile(profile, load_third_party(), None))
+                extenders.setdefault(profile.spec.scheduler_name, managed_resources(extenders_of(profile.spec)))
                 names.setdefault(profile.spec.scheduler_name, profile.name)
                 groups.setdefault(profile.spec.scheduler_name, profile.spec.workers.group)
                 versions.setdefault(profile.spec.scheduler_name, str(profile.spec.kubernetes))
@@ -187,6 +191,8 @@ def _active(profiles: list[Object], result: SnapshotResult) -> dict[str, str]:
     data = {config_maps.PAUSED_SCHEDULERS: json.dumps(sorted(paused))} if paused else {}
     if not found:
         return data
+    if any(extenders.values()):
+        data[config_maps.EXTENDERS] = json.dumps(extenders)
     documents = list({"default-scheduler": {"schedulerName": "default-scheduler"}, **found}.values())
     return data | {
         config_maps.SCHEDULER_CONFIGURATION: json.dumps(configuration_of(documents)),

@@ -8,6 +8,7 @@ from typing import TYPE_CHECKING, Literal
 from .checked import Checked
 from .filters import check_filters
 from .migration import check_migration
+from .other_schedulers import check_other_schedulers
 from .scaled_jobs import read_side_effects
 from .static import static_findings
 
@@ -15,7 +16,7 @@ if TYPE_CHECKING:
     from stowplan_autoscaling.loading.load import LoadedSimulation
     from stowplan_autoscaling.results.report import Misplacement
 
-CheckName = Literal["filters", "static", "manifests", "migration"]
+CheckName = Literal["filters", "static", "manifests", "migration", "schedulers"]
 
 
 def check_change(
@@ -31,6 +32,7 @@ def check_change(
         "static": lambda: Checked(harms=static_findings(before, after)),
         "manifests": lambda: Checked(side_effects=read_side_effects(after.source, after.candidate)),
         "migration": lambda: check_migration(before, after),
+        "schedulers": lambda: check_other_schedulers(before, after),
     }
     results = [check() for name, check in checks.items() if name not in skip]
     return Checked(

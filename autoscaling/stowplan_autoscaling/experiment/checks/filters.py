@@ -38,7 +38,7 @@ def _side_effects(loaded: LoadedSimulation) -> Iterator[StaticFinding]:
     for (_, lacks_only_pre_filter), filters in groups.items():
         plugins = [dropped.plugin for dropped in filters]
         why = f"No simulated pod broke a rule, but a later pod of {named(filters[0].workloads)} could."
-        fix = fix_clause(plugins)
+        fix = _fix_of(filters)
         if lacks_only_pre_filter:
             why = "Without it, kube-scheduler fails every pod, and Stowplan's workers may skip the filter."
             fix = pre_filter_fix(filters)
@@ -83,7 +83,11 @@ def _of_misplacement(candidate: str, misplaced: Misplacement, filters: Sequence[
         f"in the simulation, a pod of {workload} was bound to node {misplaced.node}",
         f"that filter refuses the node: {misplaced.reason}",
     )
-    found = Finding(cause="dropped-filter", evidence={"by": plugin, "node": misplaced.node}, fix=fix_clause([plugin]))
+    found = Finding(
+        cause="dropped-filter",
+        evidence={"by": plugin, "node": misplaced.node},
+        fix=_fix_of(own) or fix_clause([plugin]),
+    )
     return stated_check(candidate, FILTER, workload, clauses, found)
 
 
@@ -115,7 +119,18 @@ def lack_clause(filters: Sequence[DroppedFilter]) -> str:
     """Return the clause that names some dropped filters of one profile."""
     point = "preFilter" if filters[0].lacks_only_pre_filter else "filter"
     plugins = some_of([dropped.plugin for dropped in filters], 2)
-    return f"the profile {filters[0].profile} would schedule without the {point} of {plugins}"
+    clause = f"the profile {filters[0].profile} would schedule without the {point} of {plugins}"
+    return f"{clause} for {some_of(filters[0].ignored, 2)}" if len(filters) == 1 and filters[0].ignored else clause
+
+
+def _fix_of(filters: Sequence[DroppedFilter]) -> str:
+    """Return the clause on how to get these filters back, or "" if there are none."""
+    fixes = [
+        f"let {dropped.plugin} ignore only resources that an extender manages" for dropped in filters if dropped.ignored
+    ]
+    if disabled := [dropped.plugin for dropped in filters if not dropped.ignored]:
+        fixes.append(fix_clause(disabled))
+    return ", and ".join(fixes)
 
 
 def fix_clause(plugins: Sequence[str]) -> str:

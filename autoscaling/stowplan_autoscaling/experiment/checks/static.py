@@ -165,6 +165,7 @@ def unknown_node_sources(loaded: LoadedSimulation, workload: str) -> list[Gap]:
     gaps = [
         gap for gap in loaded.gaps if gap.code in _UNKNOWN_POOLS and (not gap.workloads or workload in gap.workloads)
     ]
+    gaps += [gap for gap in loaded.scheduler_gaps if workload in gap.workloads]
     return gaps if gaps and may_get_new_node(loaded.objects, workload) else []
 
 

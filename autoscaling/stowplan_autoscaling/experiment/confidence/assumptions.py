@@ -7,18 +7,21 @@ from typing import TYPE_CHECKING, Final
 
 from stowplan_autoscaling.experiment.amounts import share_of
 from stowplan_autoscaling.experiment.judging.outcomes import FOOTPRINT
+from stowplan_autoscaling.inputs.gpus import is_gpu
 from stowplan_autoscaling.inputs.keys import Key
+from stowplan_autoscaling.loading.owners import at
 from stowplan_autoscaling.loading.pools.estimation import estimated_from
 from stowplan_autoscaling.loading.providers.charges import other_charges
 from stowplan_autoscaling.loading.queries.placeholders import placeholders_of
-from stowplan_autoscaling.prices.generic import SPOT_DISCOUNT
-from stowplan_autoscaling.results.notes import Note, note
+from stowplan_autoscaling.prices.generic import SPOT_DISCOUNT, inferred
+from stowplan_autoscaling.results.notes import GPU_SLOTS, Note, note
 from stowplan_autoscaling.spec.errors import some_of
 from stowplan_autoscaling.spec.measures import split_metric
 from stowplan_autoscaling.spec.timeline import LoseNode
-from stowplan_autoscaling.supply.pools import SPOT
+from stowplan_autoscaling.supply.pools import INSTANCE_TYPE_LABEL, SPOT
 from stowplan_autoscaling.text.durations import seconds
 from stowplan_autoscaling.text.terms import Term, field_advice
+from stowplan_scheduler.quantity import NANOS, parse_quantity
 
 from .boot_time import boot_time_notes
 from .manifests import manifest_notes
@@ -68,6 +71,16 @@ def assumed_load_notes(loaded: LoadedSimulation) -> Iterator[Note]:
         yield note("assumed-load", text, is_decisive=True)
 
 
+def _nodes_with_gpu_slots(loaded: LoadedSimulation) -> Iterator[str]:
+    """Yield the nodes that advertise each card several times, as with time-slicing or HAMi."""
+    for node in loaded.of("Node"):
+        amounts = at(node.value, "status", "allocatable")
+        if offered := sum(parse_quantity(str(amount)) // NANOS for name, amount in amounts.items() if is_gpu(name)):
+            hardware = inferred(at(node.value, "metadata", "labels").get(INSTANCE_TYPE_LABEL, ""))
+            if hardware is not None and 0 < hardware.gpus < offered:
+                yield node.name
+
+
 def _general(plan: Plan, bands: Bands, *, is_estimate: bool) -> Iterator[Note]:
     spec = plan.first.spec
     if spec.has_manifests_alone:
@@ -81,6 +94,9 @@ def _general(plan: Plan, bands: Bands, *, is_estimate: bool) -> Iterator[Note]:
         yield note("other-charges", f"the cost is that of the nodes alone, without {' or '.join(charges)}")
     if plan.first.frozen is not None and not minor_frozen(plan.first):
         yield note("frozen", plan.first.frozen.summary)
+    if len(plan.loaded) == 1 and (sharing := list(_nodes_with_gpu_slots(plan.first))):
+        text = f"nodes such as {sharing[0]} offer more GPUs than their instance type has"
+        yield note(GPU_SLOTS, text, "their cards may be full although slots count as not requested", is_decisive=True)
     placeholders = {name for each in plan.loaded.values() for name in placeholders_of(each)}
     if shrunk := _shrunk_without_load(plan, bands, placeholders):
         no_load = f"no load is modelled for {some_of(shrunk)}, so fewer replicas show no harm"

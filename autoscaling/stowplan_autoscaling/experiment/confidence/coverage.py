@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Collection, Iterable, Iterator, Mapping
+from statistics import fmean
 from typing import TYPE_CHECKING, Final
 
 from msgspec.structs import replace
@@ -10,8 +11,10 @@ from msgspec.structs import replace
 from stowplan_autoscaling.diff.effects import Changes, changes_between
 from stowplan_autoscaling.diff.headroom import without_unused_headroom
 from stowplan_autoscaling.diff.memory_metrics import off_memory
+from stowplan_autoscaling.diff.scheduling import newly_routed
 from stowplan_autoscaling.diff.unread_kinds import unread_gaps
 from stowplan_autoscaling.experiment.amounts import percent
+from stowplan_autoscaling.inputs.frozen import OF_SCHEDULERS
 from stowplan_autoscaling.loading.changed_fields import is_running
 from stowplan_autoscaling.results.backtest import Backtest, BacktestFigure
 from stowplan_autoscaling.results.coverage import ChangeCoverage, Coverage, GapReport, LoadCoverage
@@ -75,6 +78,7 @@ def coverage_of(
         loaded, figures = plan.loaded[name], _backtest_of(change, backtest)
         nodes = node_figures(backtest) if name in saving and not change.is_cluster_wide else []
         fit |= {each.name: each for each in (*figures, *nodes)}
+        before, after = ((footprints or {}).get(side, ()) for side in (plan.baseline, name))
         own = [
             *change.gaps(),
             *pause_gaps(change, loaded),
@@ -83,6 +87,7 @@ def coverage_of(
             *(of_runs or {}).get(name, ()),
             *_poor_backlogs(change, backtest, plan.first),
             *_frozen(change, plan.first, loaded),
+            *_evicted_from_other_schedulers(plan.first, loaded, before, after),
             *_unknown_load(loaded),
             *_unknown_usage(change, loaded, plan.peak.judged_jobs.get(name, ())),
             *_incomplete_usage(changes[name], plan.first, loaded),
@@ -94,7 +99,6 @@ def coverage_of(
         decisive = [*backtest.decisive_totals, *backtest.workloads] if backtest else []
         poor = poorly_fitted([each for each in figures if each in decisive], plan.first)
         misfits = [figure for figure in poor if figure.name in change.affected]
-        before, after = ((footprints or {}).get(side, ()) for side in (plan.baseline, name))
         if misfits and not could_change_verdict(misfits, change, loaded, before, after):
             poor = [figure for figure in poor if figure not in misfits]
         own += _poor_fit(poor, recording.max_error_percent)
@@ -208,7 +212,10 @@ def unreplayed(recording: RecordingSpec) -> Iterator[Gap]:
 
 def _frozen(change: Changes, *simulations: LoadedSimulation) -> Iterator[Gap]:
     frozen = {each.workload: each for one in simulations if one.frozen for each in one.frozen.workloads}
-    if found := [frozen[name] for name in change.workloads if name in frozen]:
+    # The list of checks has the pods of other schedulers.
+    if found := [
+        frozen[name] for name in change.workloads if name in frozen and frozen[name].reason not in OF_SCHEDULERS
+    ]:
         first, names = found[0], tuple(each.workload for each in found)
         yield new_gap(
             "workload-frozen",
@@ -216,6 +223,23 @@ def _frozen(change: Changes, *simulations: LoadedSimulation) -> Iterator[Gap]:
             remedy=first.remedy,
             workloads=names,
         )
+
+
+def _evicted_from_other_schedulers(
+    today: LoadedSimulation, loaded: LoadedSimulation, before: Runs, after: Runs
+) -> Iterator[Gap]:
+    """Yield a gap if a change evicts more pods that a run cannot place than any seed of the baseline does."""
+
+    def evictions(runs: Runs, name: str) -> list[int]:
+        return [run[name].evictions if name in run else 0 for run in runs] or [0]
+
+    frozen = loaded.frozen.of_other_schedulers if loaded.frozen else {}
+    evicted = [name for name in frozen if fmean(evictions(after, name)) > max(evictions(before, name))]
+    routed = newly_routed(today, loaded) if evicted else set()
+    if names := [name for name in evicted if name not in routed]:
+        first = frozen[names[0]]
+        reason = f"the change evicts pods of {some_of(names, 1)}, which the run cannot place ({first.cause})"
+        yield new_gap("workload-frozen", reason, remedy=first.remedy, workloads=names, bears_on="Always")
 
 
 def _unknown_load(loaded: LoadedSimulation) -> Iterator[Gap]:

@@ -51,6 +51,7 @@ def unplaced_gaps(plan: Plan, candidate: str, change: Changes, runs: Mapping[Cel
     yield from _growth_gaps(plan, candidate, change, runs)
     yield from _unchecked_type_gaps(plan, candidate, runs)
     providers = [gap for gap in plan.loaded[candidate].gaps if gap.code in _PROVIDERS]
+    providers += plan.loaded[candidate].scheduler_gaps
     if not providers:
         return
     old, new = ([run for cell, run in runs.items() if cell.candidate == name] for name in (plan.baseline, candidate))

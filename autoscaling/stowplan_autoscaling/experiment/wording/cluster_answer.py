@@ -14,6 +14,7 @@ from stowplan_autoscaling.experiment.today.merging import is_urgent, one_for_eac
 from stowplan_autoscaling.results.findings import is_broken
 from stowplan_autoscaling.results.findings.templates import capitalized
 from stowplan_autoscaling.results.findings.wording import brief_of
+from stowplan_autoscaling.results.notes import GPU_SLOTS
 from stowplan_autoscaling.results.survey import surveyed_pools
 from stowplan_autoscaling.text.blocks import Answer, Block, Cell, FindingCard, FindingList, Listing, Paragraph
 from stowplan_autoscaling.text.durations import seconds
@@ -309,7 +310,7 @@ def _has_history(report: ComparisonReport) -> bool:
 
 def _gpus(report: ComparisonReport) -> str:
     metrics = report.candidates[0].metrics
-    if "requested.gpu" not in metrics:
+    if "requested.gpu" not in metrics or any(note.code == GPU_SLOTS for note in report.notes):
         return ""
     requested, stranded = metrics["requested.gpu"].median, metrics["stranded.gpu"].median
     return f"Pods request {requested:.0%} of its GPUs, and {stranded:.0%} are stranded on nodes that no GPU pod fits."

@@ -6,7 +6,7 @@
 | a CronJob whose schedule cannot be read | left out |
 | pods whose controller is not simulated | marked `KEPT`: `cosim.kept_pods` replaces one that is evicted |
 | a running Job without an owner or a run time | marked `KEPT`: its pods never finish |
-| pods of another scheduler | the default profile places their replacements |
+| pods of another scheduler, or of an extender | a profile places their replacements, without the extender's resources |
 | pods on Fargate | a change of their workload starts and stops no pod |
 | pods with claims, without their device objects | they keep their node, or at least its instance type |
 """
@@ -53,6 +53,7 @@ from stowplan_scheduler.quantity import NANOS
 from stowplan_scheduler.resources import pod_requests
 
 from .devices import claims_in, given_devices
+from .extender_pods import ExtenderResources, extended_resources, is_sent_to_extender
 from .observed import Observed
 
 ONLY_MINIMUM: Final = ": only its minimum counts, since it is frozen: "
@@ -74,7 +75,12 @@ class Freezer:
     """Decides what is frozen of the objects that a run begins with."""
 
     def __init__(
-        self, objects: Sequence[Manifest], live: Owners, spec: SimulationSpec, observed: Mapping[str, Observed]
+        self,
+        objects: Sequence[Manifest],
+        live: Owners,
+        spec: SimulationSpec,
+        observed: Mapping[str, Observed],
+        extenders: Mapping[str, list[list[str]]],
     ) -> None:
         """`live`: the objects before a candidate changed them. `spec` has the demand of `observed` already."""
         self._owners = Owners(objects)
@@ -84,6 +90,9 @@ class Freezer:
         self._observed = observed
         self._frozen: dict[str, FrozenWorkload] = {}
         self._devices = given_devices(objects)
+        self._extenders = extenders
+        managed = {name for own in extenders.values() for resources in own for name in resources}
+        self._of_extenders = ExtenderResources(live, managed, self._devices.served)
         self._types: dict[str, set[str]] = {}
         """The instance types under the pods of each workload with resource claims."""
         self.warnings: list[str] = []
@@ -99,6 +108,8 @@ class Freezer:
         for each in objects:
             if each.dumped and (template := template_of(each)) and not _is_revision(each):
                 self._check_pods(each, template, other_schedulers)
+            elif self._spec.recording is not None and not each.dumped and (template := template_of(each)):
+                self._check_scheduler(each, template, other_schedulers)
             if each.kind == "Pod" and _is_of_replication_controller(each):
                 self._note(owner_of(each), reasons.NO_CONTROLLER, "ReplicationControllers are not simulated")
         for each in objects:
@@ -141,11 +152,31 @@ class Freezer:
             node = self._owners.objects.get(f"Node {spec.get('nodeName')}")
             if node is not None and (kind := at(node.value, "metadata", "labels").get(_INSTANCE_TYPE)):
                 self._types.setdefault(workload, set()).add(kind)
-        elif (name := scheduler_name(template)) == "fargate-scheduler":
+        elif scheduler_name(template) == "fargate-scheduler":
             self._note(self._owners.top(manifest), reasons.FARGATE, "new Fargate pods are not simulated")
-        elif name in other_schedulers:
-            detail = f"schedulerName {shown(name)} is not a known profile"
-            self._note(self._owners.top(manifest), reasons.OTHER_SCHEDULER, detail)
+        else:
+            self._check_scheduler(manifest, template, other_schedulers)
+
+    def _check_scheduler(self, manifest: Manifest, template: Mapping[str, Any], others: Collection[str]) -> None:
+        """Freeze a workload whose pods a scheduler or an extender places that the run lacks."""
+        name, reason = scheduler_name(template), reasons.EXTENDER
+        if self._of_extenders.names and (resources := self._of_extenders.names & extended_resources(template)):
+            detail = f"no node lists {min(resources)}, so an extender places its pods"
+        elif is_sent_to_extender(template, self._extenders.get(name, ())):
+            detail = f"{shown(name)} sends its pods to an extender"
+        elif name in others:
+            reason, detail = reasons.OTHER_SCHEDULER, f"schedulerName {shown(name)} is not a known profile"
+        else:
+            return
+        workload = self._owners.top(manifest)
+        if not self._gets_missing_resource(workload):
+            self._note(workload, reason, detail)
+
+    def _gets_missing_resource(self, workload: str) -> bool:
+        """Return whether a change makes a workload ask for a resource that no scheduler would find."""
+        versions = self._live.objects.get(workload), self._owners.objects.get(workload)
+        old, new = (self._of_extenders.missing(template_of(version) if version else {}) for version in versions)
+        return bool(new - old)
 
     # ---- autoscalers
 
@@ -291,10 +322,13 @@ class Freezer:
     def adjusted(self, manifest: Manifest, absent_schedulers: Collection[str]) -> Manifest:
         """A dumped pod or workload as the run takes it."""
         template = given = template_of(manifest)
-        if not (manifest.dumped and template):
+        if not template or not (manifest.dumped or self._spec.recording is not None):
             return manifest
         if scheduler_name(template) in absent_schedulers:
             template = put(template, ("spec", "schedulerName"), DEFAULT_SCHEDULER_NAME)
+        template = self._of_extenders.removed_from(template)
+        if not manifest.dumped:
+            return manifest if template is given else with_template(manifest, template)
         if self._devices.problem_of(manifest.namespace, claims_in(template)):
             template = self._without_claims(manifest, template)
         if manifest.kind == "Pod":

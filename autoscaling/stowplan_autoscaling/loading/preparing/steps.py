@@ -39,6 +39,7 @@ from stowplan_autoscaling.spec.simulation import SimulationSpec
 from stowplan_autoscaling.text.terms import field_advice
 from stowplan_scheduler.config import KubeSchedulerConfiguration
 from stowplan_scheduler.defaulting import DEFAULT_SCHEDULER_NAME
+from stowplan_scheduler.framework.handle import PluginFactory
 
 from .freezing import Freezer
 from .needs import needs_of, with_counted_budgets
@@ -71,7 +72,14 @@ class Prepared:
     resized_sidecars: frozenset[str]
 
 
-def prepared(manifests: Manifests, wanted: Setting, base: Setting, candidate: Candidate | None) -> Prepared:
+def prepared(
+    manifests: Manifests,
+    wanted: Setting,
+    base: Setting,
+    candidate: Candidate | None,
+    extenders: Mapping[str, list[list[str]]],
+    third_party: Mapping[str, PluginFactory],
+) -> Prepared:
     """`wanted` is with the candidate's changes of spec, `base` without. Raises FieldError, InputError."""
     given, warnings = resumed(manifests.objects)
     notices = Notices(warnings)
@@ -131,7 +139,7 @@ def prepared(manifests: Manifests, wanted: Setting, base: Setting, candidate: Ca
     dumped = {schedulers.scheduler_name(each) for each in map(template_of, filter(_is_dumped, live)) if each}
     others = dumped - {DEFAULT_SCHEDULER_NAME}
     absent = others - profiles
-    freezer = Freezer(without_generated(objects), owners, spec, observed)
+    freezer = Freezer(without_generated(objects), owners, spec, observed, extenders)
     freezer.freeze(others - (profiles & schedulers.profile_names(base.scheduler)), made)
 
     def adjusted(manifest: Manifest) -> Manifest:
@@ -174,7 +182,7 @@ def prepared(manifests: Manifests, wanted: Setting, base: Setting, candidate: Ca
     users = schedulers.users_of(objects, spec)
     # Manifests alone may have no system pod that stays with kube-scheduler, whose profile would then seem deleted.
     scheduler = schedulers.with_default_profile(
-        wanted.scheduler, base.scheduler, users, even_unused=spec.has_manifests_alone
+        wanted.scheduler, base.scheduler, users, third_party, even_unused=spec.has_manifests_alone
     )
     left = schedulers.unscheduled(scheduler, users)
     return Prepared(

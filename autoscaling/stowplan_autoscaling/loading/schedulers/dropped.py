@@ -18,6 +18,8 @@ class DroppedFilter:
     plugin: str
     workloads: tuple[str, ...]
     lacks_only_pre_filter: bool
+    ignored: tuple[str, ...] = ()
+    """If the profile still has the filter, these are the resources that it ignores."""
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)

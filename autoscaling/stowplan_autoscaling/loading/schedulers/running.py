@@ -14,7 +14,7 @@ from stowplan_autoscaling.inputs.errors import InputError
 from stowplan_autoscaling.inputs.managed_schedulers import provider_of
 from stowplan_autoscaling.inputs.managed_schedulers.provider import Document, with_default_profile
 from stowplan_autoscaling.inputs.scheduler_files import in_v1, profiles_by_name
-from stowplan_autoscaling.loading.owners import at
+from stowplan_autoscaling.loading.owners import at, entries
 from stowplan_scheduler.config import ConfigurationError, load_configuration
 from stowplan_scheduler.defaulting import DEFAULT_SCHEDULER_NAME
 from stowplan_scheduler.versions import VERSION_PATTERN
@@ -39,6 +39,8 @@ class RunningSchedulers:
     """The release by which the workers of each decide, by schedulerName. Older snapshots lack it."""
     paused: list[str] = field(default_factory=list)
     """The scheduler names of the SchedulerProfiles that bind no pods."""
+    extenders: dict[str, list[list[str]]] = field(default_factory=dict)
+    """By schedulerName, the managed resources of each extender. One that has none gets all pods."""
     has_routing_policy: bool = False
     """Whether the snapshot lists the admission policy that routes pods by their namespace's label."""
     warnings: list[str] = field(default_factory=list)
@@ -63,6 +65,9 @@ def running_schedulers(objects: Sequence[Document], third_party: Mapping[str, Pl
     except (InputError, ConfigurationError, msgspec.DecodeError) as error:
         running.warnings.append(f"the snapshot's kube-scheduler configuration is left out: {error}")
     try:
+        running.extenders = msgspec.json.decode(
+            data.get(config_maps.EXTENDERS) or "{}", type=dict[str, list[list[str]]]
+        )
         profiles = msgspec.json.decode(data.get(config_maps.SCHEDULER_CONFIGURATION) or "{}", type=_Workers).profiles
         routes = msgspec.json.decode(data.get(config_maps.PROFILE_NAMES) or "{}", type=dict[str, str])
         versions = msgspec.json.decode(data.get(config_maps.WORKER_VERSIONS) or "{}", type=dict[str, _Version])
@@ -79,6 +84,18 @@ def running_schedulers(objects: Sequence[Document], third_party: Mapping[str, Pl
     # Older snapshots lack the names. A SchedulerProfile is usually named after its schedulerName.
     running.routes = routes or {name: name for name in running.worker_profiles}
     return running
+
+
+def managed_resources(extenders: Iterable[Document]) -> list[list[str]]:
+    """Return the names of the resources that each extender of a configuration manages."""
+    return [[resource["name"] for resource in entries(extender, "managedResources")] for extender in extenders]
+
+
+def with_extenders_of(objects: Sequence[Document], extenders: Mapping[str, list[list[str]]]) -> list[Document]:
+    """Return the objects of a cluster in which these profiles have these extenders, if any."""
+    known = running_schedulers(objects, {}).extenders
+    updated = {name: own for name, own in (known | dict(extenders)).items() if own}
+    return with_snapshot_data(objects, {} if updated == known else {config_maps.EXTENDERS: updated})
 
 
 def is_routing_policy(value: Document) -> bool:

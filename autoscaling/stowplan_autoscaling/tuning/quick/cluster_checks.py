@@ -84,7 +84,7 @@ class ClusterChecks:
             return objections
         tuned = self._trials.load(Trial(changes_in(changed)))
         # Advice edits no scheduler, and comes from no manifest.
-        checked = check_change(self._trials.today, tuned, skip=["filters", "manifests"])
+        checked = check_change(self._trials.today, tuned, skip=["filters", "manifests", "schedulers"])
         failed = {harm.workload: harm.message for harm in checked.harms}
         failed = failed or self._hanging_rollouts(changed, tuned, after)
         return [

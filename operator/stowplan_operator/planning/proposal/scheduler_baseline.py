@@ -16,14 +16,16 @@ from stowplan_autoscaling.inputs.keys import Key
 from stowplan_autoscaling.inputs.leaves import Object
 from stowplan_autoscaling.inputs.scheduler_files import without_talos
 from stowplan_autoscaling.loading.owners import at, entries, template_in
+from stowplan_autoscaling.loading.schedulers.one_queue import sharing_a_queue
 from stowplan_autoscaling.loading.schedulers.routing import Routing, profile_label
 from stowplan_autoscaling.loading.schedulers.running import (
     RunningSchedulers,
     running_schedulers,
     snapshot_data,
+    with_extenders_of,
     with_snapshot_data,
 )
-from stowplan_autoscaling.loading.schedulers.running_profiles import in_one_scheduler, sharing_a_queue
+from stowplan_autoscaling.loading.schedulers.running_profiles import in_one_scheduler
 from stowplan_autoscaling.spec.errors import some_of
 from stowplan_operator.resources.documents import configuration_of
 from stowplan_operator.resources.profile_status import LEFT_OUT, lacks_scheduler
@@ -64,10 +66,12 @@ def with_scheduler_config(objects: Sequence[Object], document: SchedulerDocument
     if document.configuration is None:
         warnings.append(f"{document.source}: has no kubeSchedulerConfig; an old AWS CLI does not print that field")
     else:
-        data[config_maps.KUBE_SCHEDULER] = in_one_scheduler(RunningSchedulers(_stored(document, warnings)))
+        data[config_maps.KUBE_SCHEDULER] = in_one_scheduler(
+            RunningSchedulers(_stored(document, warnings)), load_third_party()
+        )
     if document.hpa_sync_period:
         data[config_maps.HPA_SYNC_PERIOD] = document.hpa_sync_period
-    return with_snapshot_data(objects, data)
+    return with_extenders_of(with_snapshot_data(objects, data), dict.fromkeys(document.profiles, document.extenders))
 
 
 def second_schedulers(objects: Sequence[Object], warnings: list[str]) -> dict[str, Object]:
@@ -79,7 +83,7 @@ def second_schedulers(objects: Sequence[Object], warnings: list[str]) -> dict[st
     holders = {str(key_of(value)): [value] for value in maps if key_of(value) in mounted}
     profiles: dict[str, Object] = {}
     for document in _active_documents(holders, load_third_party(), warnings):
-        if at(document.configuration).get("extenders"):
+        if document.extenders:
             # A run calls no extender, so the pods that request its resources would seem to fit no node.
             continue
         if names := sorted(document.profiles.keys() - {DEFAULT_SCHEDULER_NAME}):
@@ -100,7 +104,7 @@ def _mounted_maps(workload: Object) -> Iterator[Key]:
 def with_second_schedulers(objects: Sequence[Object], profiles: Mapping[str, Object]) -> list[Object]:
     """Return the objects of a cluster that also runs these profiles. One that it is known to run stays as it is."""
     running = running_schedulers(objects, load_third_party())
-    merged = sharing_a_queue({**profiles, **running.kube_profiles}.values())
+    merged = sharing_a_queue({**profiles, **running.kube_profiles}.values(), load_third_party())
     configuration = {**(running.kube_scheduler or {}), **configuration_of(merged)}
     return with_snapshot_data(objects, {config_maps.KUBE_SCHEDULER: configuration})
 
@@ -111,6 +115,7 @@ def with_base_schedulers(
     """Return the objects with the profiles of the base that the snapshot does not know. The first of a name counts."""
     running = running_schedulers(objects, third_party)
     data: dict[str, Any] = {}
+    extenders: dict[str, list[list[str]]] = {}
     # A dump by kubectl has SchedulerProfiles as objects, which `stowplan snapshot` would have compiled.
     files = {"the snapshot": [value for value in objects if is_profile(value)], **base}
     for document in _active_documents(files, third_party, warnings):
@@ -119,6 +124,7 @@ def with_base_schedulers(
         unknown = {name: profile for name, profile in document.profiles.items() if name not in running.profiles}
         if not unknown:
             continue
+        extenders |= dict.fromkeys(unknown, document.extenders)
         if document.source in base:
             warnings.append(f"the cluster is assumed to run {some_of(list(unknown))} as in {document.source}")
         if document.profile_name:
@@ -129,10 +135,10 @@ def with_base_schedulers(
             running.worker_versions |= dict.fromkeys(unknown, str(document.kubernetes))
             data[config_maps.WORKER_VERSIONS] = running.worker_versions
         else:
-            profiles = sharing_a_queue((running.kube_profiles | unknown).values())
+            profiles = sharing_a_queue((running.kube_profiles | unknown).values(), third_party)
             running.kube_scheduler = {**(running.kube_scheduler or _stored(document, warnings)), "profiles": profiles}
             data[config_maps.KUBE_SCHEDULER] = running.kube_scheduler
-    return with_snapshot_data(objects, data)
+    return with_extenders_of(with_snapshot_data(objects, data), extenders)
 
 
 def with_shown_policy(objects: Sequence[Object], third_party: Mapping[str, PluginFactory]) -> list[Object]:
@@ -162,5 +168,5 @@ def _active_documents(
 def _stored(document: SchedulerDocument, warnings: list[str]) -> Object:
     configuration = document.configuration or {}
     if configuration.get("extenders"):
-        warnings.append(f"{document.source}: its extenders are not called in a simulation")
+        warnings.append(f"{document.source}: its extenders are not called in a simulation, so their pods are frozen")
     return {name: value for name, value in configuration.items() if name not in _NOT_STORED}

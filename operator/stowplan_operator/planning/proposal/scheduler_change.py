@@ -15,13 +15,14 @@ from stowplan_autoscaling.inputs.managed_schedulers import provider_of
 from stowplan_autoscaling.loading.admission.deleting import not_deleted
 from stowplan_autoscaling.loading.owners import at, entries, template_in
 from stowplan_autoscaling.loading.schedulers.assigning import scheduler_name
+from stowplan_autoscaling.loading.schedulers.one_queue import queue_owners, sharing_a_queue
 from stowplan_autoscaling.loading.schedulers.routing import profile_label
 from stowplan_autoscaling.loading.schedulers.running import STOCK_PROFILE, RunningSchedulers, running_schedulers
-from stowplan_autoscaling.loading.schedulers.running_profiles import sharing_a_queue
 from stowplan_autoscaling.spec.errors import some_of
 from stowplan_autoscaling.spec.gaps import new_gap
 from stowplan_autoscaling.spec.recording import Gap
 from stowplan_autoscaling.text.terms import Term
+from stowplan_operator.resources.compile import NOT_CALLED
 from stowplan_scheduler.config.schema import API_VERSION, CONFIGURATION_KIND
 from stowplan_scheduler.defaulting import DEFAULT_SCHEDULER_NAME
 from stowplan_scheduler.versions import DEFAULT_VERSION
@@ -54,6 +55,9 @@ class SchedulerChange:
                 # The baseline cannot run it, and has warned. A change may repair it.
                 if pair.new is None:
                     self._gaps.append(not_deleted([f"{pair.latest['kind']} in {pair.source}"]))
+        for document in self._new:
+            if document.profile_name and document.extenders:
+                raise InputError(document.source, "SchedulerProfile", "spec.extenders", NOT_CALLED)
         whole = [document for document in self._new if document.configuration is not None]
         if len(whole) > 1:
             raise InputError(whole[1].source, "", "kind", f"there may be only one {CONFIGURATION_KIND}")
@@ -97,6 +101,9 @@ class SchedulerChange:
         profiles = dict(self._profiles)
         if DEFAULT_SCHEDULER_NAME in ended:
             profiles[DEFAULT_SCHEDULER_NAME] = STOCK_PROFILE
+        if len(sorters := queue_owners((running.profiles | profiles).values(), self._third_party)) > 1:
+            reason = f"the profiles {some_of(sorters)} sort their queues differently, and a simulation has one queue"
+            return replace(change, gaps=[*change.gaps, new_gap("queues-differ", reason)])
         periods = (document.hpa_sync_period for document in self._new if document.hpa_sync_period)
         return replace(
             change,
@@ -106,7 +113,13 @@ class SchedulerChange:
             routes=self._routes(change, cluster),
             kubernetes_versions=self._versions(running),
             hpa_sync_period=next(periods, None),
-            gaps=[*change.gaps, *self._gaps, *self._orphans(unserved, cluster), *self._unsimulated_fields(cluster)],
+            gaps=[
+                *change.gaps,
+                *self._gaps,
+                *self._orphans(unserved, cluster),
+                *self._unsimulated_fields(cluster),
+                *self._removed_extenders(running),
+            ],
         )
 
     def _ended(self, running: RunningSchedulers) -> set[str]:
@@ -128,7 +141,10 @@ class SchedulerChange:
             else:
                 settings = settings | {name: value for name, value in given.items() if name not in _OF_PROCESS}
         default = {DEFAULT_SCHEDULER_NAME: STOCK_PROFILE} if running.profiles else {}
-        return {**settings, "profiles": sharing_a_queue({**default, **running.profiles, **profiles}.values())}
+        return {
+            **settings,
+            "profiles": sharing_a_queue({**default, **running.profiles, **profiles}.values(), self._third_party),
+        }
 
     def _versions(self, running: RunningSchedulers) -> dict[str, str]:
         """Return the releases that the snapshot lacks. They also tell a run which new profiles have workers."""
@@ -184,6 +200,12 @@ class SchedulerChange:
             if users:
                 reason = f"no Active profile serves {name}, so new pods of {some_of(users)} would stay Pending"
                 yield new_gap("deletion-not-simulated", reason, remedy="remove that schedulerName from them first")
+
+    def _removed_extenders(self, running: RunningSchedulers) -> Iterator[Gap]:
+        """Yield a gap for each SchedulerProfile that has extenders today. Its new version has none."""
+        for name in sorted(self._profiles.keys() & running.worker_profiles.keys()):
+            if running.extenders.get(name):
+                yield not_simulated_gap("field-not-simulated", [f"the profile {name}: spec.extenders"])
 
     def _unsimulated_fields(self, cluster: Sequence[Object]) -> Iterator[Gap]:
         for pair in self._pairs:

@@ -11,6 +11,7 @@ from stowplan_autoscaling.inputs.leaves import Object
 from stowplan_autoscaling.inputs.managed_schedulers import provider_of, read_setting
 from stowplan_autoscaling.inputs.managed_schedulers.provider import ControlPlane, Provider
 from stowplan_autoscaling.inputs.scheduler_files import find_configurations, profiles_by_name, upgraded
+from stowplan_autoscaling.loading.schedulers.running import managed_resources
 from stowplan_autoscaling.loading.schema.kinds import Role, kind_of
 from stowplan_operator.snapshot.redaction import redacted_configuration
 from stowplan_scheduler.config import ConfigurationError, load_configuration
@@ -36,6 +37,8 @@ class SchedulerDocument:
     """The metadata.name of a SchedulerProfile."""
     kubernetes: KubernetesVersion | None = None
     """The release by which the workers of a SchedulerProfile decide."""
+    extenders: list[list[str]] = field(default_factory=list)
+    """The managed resources of each extender."""
     is_active: bool = True
     notes: tuple[str, ...] = ()
     warnings: tuple[str, ...] = ()
@@ -61,12 +64,13 @@ def documents_in(value: Object, source: str, third_party: Mapping[str, PluginFac
 
 
 def _of_profile(value: Object, source: str, third_party: Mapping[str, PluginFactory]) -> SchedulerDocument:
-    from stowplan_operator.resources import ProfileError, compile_for_simulation, read_profile
+    from stowplan_operator.resources import ProfileError, compile_profile, read_profile
+    from stowplan_operator.resources.documents import extenders_of
     from stowplan_operator.resources.profile_warnings import profile_warnings
 
     try:
         profile = read_profile(value)
-        compiled = compile_for_simulation(profile, third_party)
+        compiled = compile_profile(profile, third_party, None)
     except ProfileError as error:
         raise InputError(source, value["kind"], error.problems[0].field, error.problems[0].message) from None
     return SchedulerDocument(
@@ -74,6 +78,7 @@ def _of_profile(value: Object, source: str, third_party: Mapping[str, PluginFact
         kubernetes=profile.spec.kubernetes,
         profiles={profile.spec.scheduler_name: compiled},
         profile_name=profile.name,
+        extenders=managed_resources(extenders_of(profile.spec)),
         is_active=profile.spec.rollout.mode == "Active",
         warnings=_certain(profile_warnings(profile.spec, third_party), source),
     )
@@ -98,6 +103,7 @@ def _of_configuration(value: Object, source: str, third_party: Mapping[str, Plug
         source=source,
         profiles=profiles_by_name(configuration),
         configuration=configuration,
+        extenders=managed_resources(configuration.get("extenders") or ()),
         provider=provider,
         hpa_sync_period=setting.hpa_sync_period,
         notes=tuple(f"{source}: {note}" for note in notes),
