@@ -7,8 +7,8 @@ import pytest
 import yaml
 from click.testing import CliRunner
 
+from stowplan_operator.cli import cli
 from stowplan_operator.cli.profile import profile as profile_command
-from stowplan_operator.cli.simulate import simulate
 from stowplan_operator.handlers.profiles.compiling import ProfileCompiler
 from stowplan_operator.planning.proposal.scheduler_documents import documents_in
 
@@ -94,7 +94,7 @@ def test_simulate_takes_a_scheduler_profile_and_the_advised_weight_packs(tmp_pat
         )
     (tmp_path / "pack.json").write_text(json.dumps(profile(*lines)))
     arguments = ["-", "-c", str(tmp_path / "pack.json"), "-o", "json"]
-    result = CliRunner().invoke(simulate, arguments, input=yaml.safe_dump_all(objects))
+    result = CliRunner().invoke(cli, ["simulate", *arguments], input=yaml.safe_dump_all(objects))
     (column,) = json.loads(result.stdout)["configurations"]
     assert (column["pods"]["placed"], column["nodes"]["inUse"]) == (6 * len(names), nodes)
 
