@@ -72,7 +72,7 @@ rules:
   resources: [deviceclasses, devicetaintrules, resourceclaims, resourceclaimtemplates, resourceslices]
   verbs: [list]
 - apiGroups: [scheduling.k8s.io]
-  resources: [priorityclasses]
+  resources: [podgroups, priorityclasses]
   verbs: [list]
 - apiGroups: [scheduling.x-k8s.io]
   resources: [podgroups]

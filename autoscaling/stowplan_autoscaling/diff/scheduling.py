@@ -13,6 +13,7 @@ from stowplan_autoscaling.loading.changed_fields import SCHEDULER, SIMULATION, r
 from stowplan_autoscaling.loading.owners import at, owner_of, put, template_of, with_template
 from stowplan_autoscaling.loading.queries.placeholders import placeholders_of
 from stowplan_autoscaling.loading.schedulers.assigning import profile_names, scheduler_name
+from stowplan_autoscaling.loading.schedulers.native_groups import is_left_unrouted
 from stowplan_autoscaling.loading.schedulers.routing import PROFILE_LABEL
 from stowplan_scheduler.config.plugin_args import NodeAffinityArgs
 from stowplan_scheduler.defaulting import DEFAULT_SCHEDULER_NAME
@@ -241,7 +242,7 @@ def _profile_of(template: Mapping[str, Any], namespace: str, loaded: LoadedSimul
     name = scheduler_name(template)
     is_critical = at(template, "spec").get("priorityClassName") in CRITICAL_CLASSES
     has_opted_out = at(template, "metadata", "labels").get(OPT_OUT_LABEL) == "false"
-    if name != DEFAULT_SCHEDULER_NAME or is_critical or has_opted_out:
+    if name != DEFAULT_SCHEDULER_NAME or is_critical or has_opted_out or is_left_unrouted(template):
         return name
     return loaded.routes.get(namespace, name)
 

@@ -13,7 +13,8 @@ NO_CONTROLLER: Final = "no-controller"
 AUTOSCALER: Final = "autoscaler"
 OTHER_SCHEDULER: Final = "other-scheduler"
 EXTENDER: Final = "extender"
-OF_SCHEDULERS: Final = (OTHER_SCHEDULER, EXTENDER)
+NATIVE_GANG: Final = "native-gang"
+OF_SCHEDULERS: Final = (OTHER_SCHEDULER, EXTENDER, NATIVE_GANG)
 """The reasons of the pods that a run cannot place."""
 FARGATE: Final = "fargate"
 RESOURCE_CLAIMS: Final = "resource-claims"
@@ -28,6 +29,7 @@ _HEADINGS: Final = {
     NO_CONTROLLER: "pods without their controller",
     OTHER_SCHEDULER: "pods of another scheduler",
     EXTENDER: "pods of a scheduler extender",
+    NATIVE_GANG: "pods of Kubernetes' own gangs",
     FARGATE: "pods on Fargate",
     RESOURCE_CLAIMS: "pods with resource claims that cannot be allocated",
     SCHEDULE: "CronJobs whose schedule cannot be read",
@@ -43,6 +45,7 @@ def _usual_remedy(reason: str) -> str:
         NO_CONTROLLER: f"take a whole snapshot with `stowplan snapshot`{or_model_it}",
         OTHER_SCHEDULER: f"add its scheduler's profile with {Term.PROFILES}",
         EXTENDER: "try it on a test cluster, since no simulation calls that extender",
+        NATIVE_GANG: "try it on a test cluster, since only kube-scheduler places the gangs of scheduling.k8s.io",
         FARGATE: "work out its cost from the number and size of its pods",
         RESOURCE_CLAIMS: "take a snapshot that has the ResourceSlices and DeviceClasses",
         SCHEDULE: "correct its schedule",

@@ -36,7 +36,7 @@ def snapshot(monkeypatch):
 
 @pytest.mark.parametrize(
     ("resource", "status", "blocks"),
-    [("machinepools", 500, False), ("podgroups", 405, False), ("scaledobjects", 429, True), ("limitranges", 503, True)],
+    [("machinepools", 500, False), ("csinodes", 405, False), ("scaledobjects", 429, True), ("limitranges", 503, True)],
 )
 def test_it_is_a_gap_that_quotes_the_server_and_blocks_if_it_could_hide_harm(snapshot, resource, status, blocks):
     (warning,), (gap,) = snapshot(f"/{resource}?", status)

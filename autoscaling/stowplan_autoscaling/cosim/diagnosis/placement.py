@@ -13,6 +13,7 @@ from stowplan_autoscaling.cluster.admission.pod_usage import tracked_for_pods
 from stowplan_autoscaling.cluster.errors import ApiError
 from stowplan_autoscaling.cluster.pods import ClusterPod
 from stowplan_autoscaling.cosim.observers.pods import PENDING, READY, STARTING, PodLife
+from stowplan_autoscaling.inputs.frozen import NATIVE_GANG
 from stowplan_autoscaling.inputs.keys import REPLICATED, Key
 from stowplan_autoscaling.kernel import SECOND
 from stowplan_autoscaling.loading.owners import at, entries
@@ -23,6 +24,7 @@ from stowplan_autoscaling.results.findings.wording import reason_clause, reason_
 from stowplan_autoscaling.spec.errors import some_of
 from stowplan_autoscaling.supply.loops.karpenter_setup import BLACKLISTED
 from stowplan_autoscaling.supply.refusals import Stop
+from stowplan_scheduler.native_gangs import native_group_key
 from stowplan_scheduler.objects import Pod, key_of
 from stowplan_scheduler.quantity import parse_quantity
 
@@ -91,6 +93,10 @@ class Placement:
 
     def why_pending(self, workload: str, pod: ClusterPod) -> Constraint | None:
         """Return the rule of the scheduler or the node autoscaler that binds a pod, which need not exist yet."""
+        frozen = self.assembly.world.simulation.frozen
+        unplaced = frozen.of_other_schedulers.get(workload) if frozen and pod.spec.scheduling_group else None
+        if unplaced is not None and unplaced.reason == NATIVE_GANG:
+            return Constraint("native-gang", said=native_group_key(pod))
         found = self.on_present_nodes(pod)
         life = self.assembly.book.lives.get(pod.key)
         if found is not None and found.rule == "host-port":

@@ -14,8 +14,9 @@ from stowplan_autoscaling.experiment.amounts import share_of
 from stowplan_autoscaling.experiment.monthly.weekdays import days_seen
 from stowplan_autoscaling.inputs.keys import Key
 from stowplan_autoscaling.loading.checks.run_times import RUN_TIME, without_run_time
-from stowplan_autoscaling.loading.owners import at, entries, template_of
+from stowplan_autoscaling.loading.owners import Owners, at, entries, template_of
 from stowplan_autoscaling.loading.pools.group_objects import group_objects, is_fixed_group
+from stowplan_autoscaling.loading.schedulers.native_groups import is_left_unrouted
 from stowplan_autoscaling.prices.hardware import traits_of_name
 from stowplan_autoscaling.results.findings.causes.traits import Trait
 from stowplan_autoscaling.results.findings.wording import reason_has
@@ -136,6 +137,12 @@ def _scheduler(before: LoadedSimulation, after: LoadedSimulation) -> Iterator[No
             "routing",
             f"only new pods in the {namespaces} {some_of(rerouted)} change their scheduler. Running pods stay",
         )
+        routed = (manifest for manifest in after.objects if manifest.namespace in after.routes.keys() & rerouted)
+        owners = Owners(after.objects)
+        if grouped := sorted({owners.top(manifest) for manifest in routed if is_left_unrouted(template_of(manifest))}):
+            yield note(
+                "routing", f"the pods of {some_of(grouped)} have a schedulingGroup, so the label does not route them"
+            )
 
 
 def _skipped_rollouts(plan: Plan, candidate: str) -> Iterator[Note]:

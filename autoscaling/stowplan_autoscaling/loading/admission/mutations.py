@@ -134,9 +134,10 @@ def _mutation(template: Mapping[str, Any], pod: Mapping[str, Any], *, has_defaul
             if any(asked.get(key) != got.get(key) for key in (asked if has_defaults else {*asked, *got})):
                 resized[name] = before, container.get("resources") or {}
     # Admission adds the overhead of a RuntimeClass, and a scheduling gate's controller has lifted the gate.
+    # With the feature gate WorkloadWithJob, the Job controller names a PodGroup in each pod.
     fields = {
         name: pod.get(name) or None
-        for name in ("overhead", "schedulingGates")
+        for name in ("overhead", "schedulingGates", "schedulingGroup")
         if bool(pod.get(name)) != bool(template.get(name))
     }
     return Mutation(injected, resized, fields)

@@ -7,6 +7,7 @@
 | pods whose controller is not simulated | marked `KEPT`: `cosim.kept_pods` replaces one that is evicted |
 | a running Job without an owner or a run time | marked `KEPT`: its pods never finish |
 | pods of another scheduler, or of an extender | a profile places their replacements, without the extender's resources |
+| pods of Kubernetes' own gangs | a profile places their replacements one by one |
 | pods on Fargate | a change of their workload starts and stops no pod |
 | pods with claims, without their device objects | they keep their node, or at least its instance type |
 """
@@ -43,6 +44,7 @@ from stowplan_autoscaling.loading.owners import (
     with_template,
 )
 from stowplan_autoscaling.loading.schedulers.assigning import scheduler_name
+from stowplan_autoscaling.loading.schedulers.native_groups import native_group_of
 from stowplan_autoscaling.loading.typed import OWN_READERS
 from stowplan_autoscaling.loading.workloads.autoscalers import MissingMetricError, measured_resources, scaled_object_of
 from stowplan_autoscaling.loading.workloads.pool_use import pod_of
@@ -81,6 +83,8 @@ class Freezer:
         spec: SimulationSpec,
         observed: Mapping[str, Observed],
         extenders: Mapping[str, list[list[str]]],
+        *,
+        basic_groups: Collection[str] = (),
     ) -> None:
         """`live`: the objects before a candidate changed them. `spec` has the demand of `observed` already."""
         self._owners = Owners(objects)
@@ -91,6 +95,7 @@ class Freezer:
         self._frozen: dict[str, FrozenWorkload] = {}
         self._devices = given_devices(objects)
         self._extenders = extenders
+        self._basic_groups = basic_groups
         managed = {name for own in extenders.values() for resources in own for name in resources}
         self._of_extenders = ExtenderResources(live, managed, self._devices.served)
         self._types: dict[str, set[str]] = {}
@@ -166,6 +171,8 @@ class Freezer:
             detail = f"{shown(name)} sends its pods to an extender"
         elif name in others:
             reason, detail = reasons.OTHER_SCHEDULER, f"schedulerName {shown(name)} is not a known profile"
+        elif (group := native_group_of(template)) and f"{manifest.namespace}/{group}" not in self._basic_groups:
+            reason, detail = reasons.NATIVE_GANG, f"PodGroup {manifest.namespace}/{group} is not simulated"
         else:
             return
         workload = self._owners.top(manifest)

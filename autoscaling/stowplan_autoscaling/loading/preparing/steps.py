@@ -139,7 +139,9 @@ def prepared(
     dumped = {schedulers.scheduler_name(each) for each in map(template_of, filter(_is_dumped, live)) if each}
     others = dumped - {DEFAULT_SCHEDULER_NAME}
     absent = others - profiles
-    freezer = Freezer(without_generated(objects), owners, spec, observed, extenders)
+    freezer = Freezer(
+        without_generated(objects), owners, spec, observed, extenders, basic_groups=manifests.settings.basic_groups
+    )
     freezer.freeze(others - (profiles & schedulers.profile_names(base.scheduler)), made)
 
     def adjusted(manifest: Manifest) -> Manifest:

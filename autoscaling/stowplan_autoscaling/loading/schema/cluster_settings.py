@@ -1,4 +1,4 @@
-"""Objects that configure a cluster and are not simulated: a few ConfigMaps, and Cluster API's node groups."""
+"""Objects that configure a cluster and are not simulated: a few ConfigMaps, node groups and native PodGroups."""
 
 from __future__ import annotations
 
@@ -12,6 +12,8 @@ from stowplan_autoscaling.inputs.managed_schedulers import provider_of
 from stowplan_autoscaling.spec.gaps import Notices, new_gap
 from stowplan_autoscaling.spec.recording import BearsOn, Gap
 from stowplan_autoscaling.text.one_line import one_line
+from stowplan_scheduler.objects import DEFAULT_NAMESPACE
+from stowplan_scheduler.objects.pod_group import NativePodGroup
 
 from .kinds import Role, is_event, kind_of
 
@@ -44,6 +46,8 @@ class ClusterSettings:
     def __init__(self) -> None:
         self._data: dict[str, dict[str, str]] = {}
         self.machine_groups: list[tuple[str, dict[str, Any]]] = []
+        self.basic_groups: set[str] = set()
+        """The "namespace/name" of each PodGroup of scheduling.k8s.io that is no gang."""
 
     def take(self, value: dict[str, Any], kind: str, version: str) -> bool:
         """Keeps the object if it is one of them."""
@@ -57,6 +61,10 @@ class ClusterSettings:
             return True
         if provider_of({"kind": kind, "apiVersion": version}):
             # `running_schedulers` reads it.
+            return True
+        if kind == "PodGroup" and version.startswith("scheduling.k8s.io/"):
+            if _is_basic(value):
+                self.basic_groups.add(f"{meta.get('namespace') or DEFAULT_NAMESPACE}/{meta['name']}")
             return True
         if (row := kind_of(kind, version)) and row.role is Role.SETTING and version.startswith(f"{row.group}/"):
             self.machine_groups.append((kind, meta))
@@ -86,6 +94,14 @@ class ClusterSettings:
             reason = f"the snapshot lacks {resource}, because the API server failed to list them ({answer})"
             gaps[resource] = new_gap("kind-unlisted", reason, bears_on=_bearing(resource))
         return gaps
+
+
+def _is_basic(group: Mapping[str, Any]) -> bool:
+    """Return whether a PodGroup of scheduling.k8s.io is known to be no gang."""
+    try:
+        return not msgspec.convert({"spec": group.get("spec")}, NativePodGroup).is_gang
+    except msgspec.ValidationError:
+        return False
 
 
 def _forbidden_gap(*resources: str) -> Gap:

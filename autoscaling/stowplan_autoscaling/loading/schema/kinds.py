@@ -145,6 +145,15 @@ KINDS: Final = (
     ),
     ObjectKind("PodDisruptionBudget", "poddisruptionbudgets", "policy", kept=_PLAIN),
     ObjectKind("PodGroup", "podgroups", "scheduling.x-k8s.io", _ALPHA, kept=_PLAIN),
+    ObjectKind(
+        "PodGroup",
+        "podgroups",
+        "scheduling.k8s.io",
+        ("v1beta1",),
+        is_optional=True,
+        role=Role.SETTING,
+        kept=object_of(spec=fields("schedulingPolicy schedulingConstraints")),
+    ),
     *(
         ObjectKind(
             kind,

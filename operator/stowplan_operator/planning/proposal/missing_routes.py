@@ -14,6 +14,7 @@ from stowplan_autoscaling.fitting import Change
 from stowplan_autoscaling.fitting.cluster_version import cluster_version
 from stowplan_autoscaling.loading.owners import at, controller_in, put, template_in, with_template
 from stowplan_autoscaling.loading.schedulers.assigning import scheduler_name
+from stowplan_autoscaling.loading.schedulers.native_groups import is_left_unrouted
 from stowplan_autoscaling.loading.schedulers.routing import FIRST_POLICY_VERSION, PROFILE_LABEL, Routing, asked_routes
 from stowplan_autoscaling.loading.schedulers.running import RunningSchedulers
 from stowplan_autoscaling.spec.errors import some_of
@@ -117,6 +118,7 @@ def _is_routable(value: Object) -> bool:
         and scheduler_name(template) == DEFAULT_SCHEDULER_NAME
         and at(template, "spec").get("priorityClassName") not in CRITICAL_CLASSES
         and at(template, "metadata", "labels").get(OPT_OUT_LABEL) != "false"
+        and not is_left_unrouted(template)
     )
 
 

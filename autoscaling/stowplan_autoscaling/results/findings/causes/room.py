@@ -297,6 +297,10 @@ REASONS: Final = {
         "its pods have the scheduling gate {said}", Next("check the controller that should remove the gate")
     ),
     "no-scheduler": Cause("no scheduler is named {said}", Next("check that schedulerName names a scheduler that runs")),
+    "native-gang": Cause(
+        "kube-scheduler places the pods of PodGroup {said} as a group, which is not simulated",
+        Next("check that the nodes have room for the group's minCount at once"),
+    ),
     "filter": Cause("{by} rejects every node with room: {said}"),
 }
 
