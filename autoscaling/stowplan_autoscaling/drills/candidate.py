@@ -161,6 +161,8 @@ class CandidateDrills:
                 drill = self._judged(kind, target, targets[target][0], outcome)
                 if kind == "node" and position == 0:
                     drill = _with(drill, exposed=self._exposed)
+                if kind == "zone" and len(targets[target][0]) == len(nodes):
+                    drill = _with(drill, is_only_zone=True)
                 yield Drilled(position, drill, outcome)
 
     def _absent_nodes(self, drilled: Collection[str]) -> Iterator[Drilled]:

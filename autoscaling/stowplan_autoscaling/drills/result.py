@@ -109,6 +109,8 @@ class DrillResult(ReportPart, frozen=True, kw_only=True):
     """After the loss of nodes, the pods that fit on no remaining node, and so depend on a new one."""
     has_only_old_gaps: bool = False
     """The baseline has the same gaps, and the change does not affect them. A gate does not fail on such gaps."""
+    is_only_zone: bool = False
+    """Whether the lost zone has all nodes of the cluster."""
 
     @property
     def is_harm(self) -> bool:
@@ -225,4 +227,5 @@ def _damage(drill: DrillResult) -> Damage:
         blockers,
         drill.headroom,
         drill.has_only_old_gaps,
+        drill.is_only_zone,
     )

@@ -391,6 +391,12 @@ GAP_CODES: Final[Mapping[str, GapCode]] = {
         part="change",
         bears_on="Always",
     ),
+    "group-not-migrated": GapCode(
+        "With `--migrate`, your NodePools accept no pod of any node group, or none of a group that is autoscaled today",
+        remedy="add a NodePool with that group's labels and taints to your files, and plan again",
+        part="change",
+        bears_on="Always",
+    ),
     "cordon-tolerated": GapCode(
         "In the upgrade drill, pods can return to a drained EKS node, which depends on the scheduler's scores",
         remedy="tolerate only the taints that the pods need",

@@ -64,3 +64,10 @@ def test_a_node_has_an_earlier_result_only_if_the_baseline_drilled_it(node, show
     after = replace(after, before=before_of(after, [drill("failed", harm("web", missing=1), kind="node")]))
     [(_, status)] = rows_of(DrillReport(name="shop", start="", drills=(after,)))
     assert status.text == shown
+
+
+@pytest.mark.parametrize(("status", "is_worse"), [("failed", False), ("degraded", True)])
+def test_losing_the_only_zone_is_no_worse_after_a_change_unless_the_cluster_survives_it_today(status, is_worse):
+    today = harm("web", is_down=True, missing=3) if status == "failed" else harm("web", down_seconds=60.0)
+    after = drill("failed", harm("web", is_down=True, missing=3), harm("karpenter", is_down=True, missing=2))
+    assert before_of(after, [drill(status, today, is_only_zone=True)]).is_worse == is_worse

@@ -168,14 +168,10 @@ def test_the_move_begins_with_todays_placement(tmp_path, cluster, start):
     assert start_of(tmp_path, cluster()) == start
 
 
-@pytest.mark.parametrize(
-    ("cores", "taints", "start"),
-    [(4, [], ("member", 0)), (3, [], ("gone", 1)), (4, [{"key": "db", "effect": "NoSchedule"}], ("gone", 1))],
-)
-def test_the_users_pool_takes_only_nodes_that_it_could_launch(tmp_path, cores, taints, start):
+@pytest.mark.parametrize(("cores", "start"), [(4, ("member", 0)), (3, ("gone", 1))])
+def test_the_users_pool_takes_only_nodes_that_it_could_launch(tmp_path, cores, start):
     pool, node_class, _ = migrate(tmp_path, web())
     pool["spec"]["limits"] = {"cpu": cores}
-    pool["spec"]["template"]["spec"]["taints"] = taints
     assert start_of(tmp_path, web(), [pool, node_class]) == start
 
 

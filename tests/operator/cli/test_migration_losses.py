@@ -7,10 +7,13 @@ import pytest
 import yaml
 
 from stowplan_autoscaling.experiment.checks.migration import _lost_protection
+from stowplan_autoscaling.fitting.migration.candidate import migrated
+from stowplan_autoscaling.fitting.output import Output
 from stowplan_autoscaling.loading.load import load_simulation
-from stowplan_autoscaling.loading.queries.migration import without_memory_request
+from stowplan_autoscaling.loading.queries.migration import KEPT_GROUP, without_memory_request
 from support.commands import invoke
 from support.eks_dump import stored, template, workload
+from support.faults import labelled
 from support.migrations import migrate, node_group, without_requests
 
 OPTIONS = ("--migrate", "karpenter", "--snapshot", "cluster.json", "--no-prometheus", "-j1", "--no-report")
@@ -139,3 +142,51 @@ def test_the_users_own_pools_must_take_the_known_workloads():
     assert text.startswith("Not evaluated: no NodePool takes CronJob shop/train")
     assert "Next: add a NodePool for it to your files" in text
     assert "assumed to replace" not in text
+
+
+def with_database(most=1):
+    """The last node is the group db, whose pod selects it. Return the cluster, and a NodePool for the other group."""
+    pool, node_class, _ = migrate(Path(), node_group("aws").deployment("web", 3))
+    cluster = labelled(node_group("aws", nodes=4), {"eks.amazonaws.com/nodegroup": "db", "team": "db"}, slice(3, 4))
+    cluster.stateful_set("web", [0, 1, 2]).stateful_set("db", [3], nodeSelector={"team": "db"})
+    groups = [{"name": name, "health": {"minSize": 1, "maxSize": size}} for name, size in (("Web_1", 4), ("db", most))]
+    metadata = {"name": "cluster-autoscaler-status", "namespace": "kube-system"}
+    data = {"status": json.dumps({"nodeGroups": groups})}
+    cluster.add({"apiVersion": "v1", "kind": "ConfigMap", "metadata": metadata, "data": data})
+    return cluster, pool, node_class
+
+
+@pytest.mark.parametrize(
+    ("most", "template", "kept", "has_gap"),
+    [
+        pytest.param(1, {}, {"db"}, False, id="a fixed group"),
+        pytest.param(3, {}, {"db"}, True, id="an autoscaled group"),
+        pytest.param(1, {"taints": [{"key": "x", "effect": "NoSchedule"}]}, {"db", "web-1"}, True, id="all groups"),
+        pytest.param(1, {"requirements": [{"key": "team", "operator": "Exists"}]}, set(), False, id="an open label"),
+    ],
+)
+def test_a_group_stays_if_the_users_pools_accept_none_of_its_pods(most, template, kept, has_gap):
+    cluster, pool, node_class = with_database(most)
+    pool["spec"]["template"] = {"spec": pool["spec"]["template"]["spec"] | template}
+    # Neither limits nor kubelet settings decide this.
+    pool["spec"]["limits"], node_class["spec"]["kubelet"] = {"cpu": 1}, {"maxPods": 20}
+    out = Output()
+    after, _ = migrated(cluster.items, load_simulation(cluster.write(Path())), [pool, node_class], out)
+    assert {value["metadata"].get("annotations", {}).get(KEPT_GROUP) for value in after} - {None} == kept
+    assert ("group-not-migrated" in str(out.recording)) == has_gap
+
+
+@pytest.mark.slow
+def test_a_group_that_stays_is_a_caution_and_is_not_to_be_drained():
+    cluster, *own = with_database()
+    Path("pool.yaml").write_text(yaml.safe_dump_all(own))
+    text, _, step = answer(cluster, "plan", "--seeds", "1", "-f", "pool.yaml").partition("Next:")
+    assert text.startswith("Caution: node group db would stay at its present size.")
+    assert "Keep node group db, and do not drain it" in step
+
+
+@pytest.mark.parametrize(("is_safe", "policy"), [("false", "WhenEmpty"), ("true", "WhenEmptyOrUnderutilized")])
+def test_a_group_with_pods_without_an_owner_is_not_consolidated(is_safe, policy):
+    cluster = node_group("aws").bare_pod("build")
+    cluster.of("Pod")[0]["metadata"]["annotations"] = {"cluster-autoscaler.kubernetes.io/safe-to-evict": is_safe}
+    assert migrate(Path(), cluster)[0]["spec"]["disruption"]["consolidationPolicy"] == policy

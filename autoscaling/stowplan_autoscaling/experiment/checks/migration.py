@@ -8,13 +8,17 @@ from dataclasses import replace
 from typing import TYPE_CHECKING, Final
 
 from stowplan_autoscaling.loading.changed_fields import is_running, workload_of
+from stowplan_autoscaling.loading.known import labels_of_node
 from stowplan_autoscaling.loading.owners import at, target_of, template_of
 from stowplan_autoscaling.loading.pools.autoscaler_groups import empty_groups
 from stowplan_autoscaling.loading.queries.job_groups import with_recorded_memory
 from stowplan_autoscaling.loading.queries.migration import (
     CLASSES_FILE,
     POOLS_FILE,
+    bare_pods,
     is_migration,
+    kept_nodes,
+    moved_group,
     moved_workloads,
     without_memory_request,
 )
@@ -48,7 +52,7 @@ def check_migration(before: LoadedSimulation, after: LoadedSimulation) -> Checke
     if not is_migration(after):
         return Checked()
     return Checked(
-        side_effects=[*_lost_protection(before, after), *_lost_groups(before, after)],
+        side_effects=[*_lost_protection(before, after), *_kept_groups(after), *_lost_groups(before, after)],
         gaps=list(_gaps(before, after)),
         notes=list(_notes(before, after)),
     )
@@ -84,6 +88,21 @@ def _within_limits(pool: Pool) -> Pool:
     for name, limit in pool.spec.limits.items():
         types = tuple(own for own in types if parse_quantity(own.capacity.get(name, 0)) <= parse_quantity(limit))
     return replace(pool, types=types)
+
+
+def _kept_groups(after: LoadedSimulation) -> Iterator[StaticFinding]:
+    """Yield a side effect if node groups stay, because the user's NodePools accept none of their pods."""
+    if groups := sorted(set(kept_nodes(after.objects).values())):
+        yield StaticFinding(
+            candidate=after.candidate,
+            check="fit",
+            cause=LOST_GROUP,
+            workload="",
+            message=f"moves no pod of node group {some_of(groups)}",
+            title=f"node group {some_of(groups, 2)} would stay at its present size",
+            why=("None of your NodePools accepts any pod of that group, by its labels and taints.",),
+            fix=f"keep node group {some_of(groups, 10)}, and do not drain it",
+        )
 
 
 def _lost_groups(before: LoadedSimulation, after: LoadedSimulation) -> Iterator[StaticFinding]:
@@ -140,8 +159,14 @@ def _notes(before: LoadedSimulation, after: LoadedSimulation) -> Iterator[Note]:
     if _POOLS_PATH not in _written(after) and (groups := _unclaimed_groups(before, after)):
         assumed = f"your NodePools are assumed to replace the empty group {some_of(groups)}"
         yield note("empty-groups", assumed, is_decisive=True)
+    if _POOLS_PATH in _written(after) and (pods := bare_pods(before.objects)):
+        hosts = {pod.value["spec"]["nodeName"] for pod in pods}
+        names = sorted({moved_group(labels_of_node(node)) for node in before.of("Node") if node.name in hosts})
+        policy = f"the written policy is WhenEmpty for {some_of(names)}, since consolidation would end pods for good"
+        reason = f"no controller owns {some_of([pod.ref.path for pod in pods], 2)}"
+        yield note("bare-pods", policy, reason, is_decisive=True)
     step = f'apply {_files(after)} as "Steps of a move" in the manual (docs/karpenter.md) describes'
-    for lost in _lost_groups(before, after):
+    for lost in (*_kept_groups(after), *_lost_groups(before, after)):
         step = f"{step}. {capitalized(lost.fix)}"
     yield note(APPLY_STEPS, "the runs begin after the move", remedy=step)
 

@@ -34,6 +34,7 @@ class Damage(NamedTuple):
     blockers: Sequence[str]
     headroom: float | None
     has_only_old_gaps: bool = False
+    is_only_zone: bool = False
 
 
 def is_redundant(kind: str, harm: WorkloadHarm) -> bool:
@@ -72,6 +73,8 @@ def is_worse(after: Damage, before: Damage, baseline: Sequence[Damage], siblings
         if before.headroom is None or after.headroom is None:
             return False
         return after.headroom < _LESS_HEADROOM * before.headroom
+    if _is_only_zone(after, baseline):
+        return False
     # A pod that merely moved takes its harm to another node or zone, so all drills of the kind are compared.
     is_graver = after.kind != "node" and SEVERITY[after.status] > max(SEVERITY[each.status] for each in baseline)
     is_unknown = after.status == "not evaluated" and before.status == "passed" and not after.has_only_old_gaps
@@ -83,6 +86,8 @@ def worse_off(after: Damage, baseline: Sequence[Damage], siblings: Sequence[Dama
 
     `baseline` and `siblings` are all drills of its kind, without and with the change.
     """
+    if _is_only_zone(after, baseline):
+        return ()
     names = {name for name, _ in _harmed(after).difference(*map(_harmed, baseline))}
     for harm in after.harms:
         if is_longer_down(_longest_down(harm.workload, baseline), harm.down_seconds):
@@ -92,6 +97,11 @@ def worse_off(after: Damage, baseline: Sequence[Damage], siblings: Sequence[Dama
         if after.kind == "zone" and after.target not in old_targets and len(new_targets) > len(old_targets):
             names.add(harm.workload)
     return tuple(sorted(names))
+
+
+def _is_only_zone(after: Damage, baseline: Sequence[Damage]) -> bool:
+    """Return whether a drill loses the only zone of the unchanged cluster, which does not survive that either."""
+    return any(drill.is_only_zone and drill.target == after.target and drill.status == "failed" for drill in baseline)
 
 
 def _lasts(harm: WorkloadHarm) -> bool:

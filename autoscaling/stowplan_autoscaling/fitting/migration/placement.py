@@ -24,6 +24,7 @@ from stowplan_autoscaling.loading.workloads.pool_use import pod_of
 from stowplan_autoscaling.spec.karpenter import PoolSpec
 from stowplan_autoscaling.supply.karpenter.labels import DO_NOT_DISRUPT, HOSTNAME, INITIALIZED, NODE_POOL, REGISTERED
 from stowplan_autoscaling.supply.karpenter.requirement import Requirement
+from stowplan_autoscaling.supply.karpenter.requirements import Requirements
 from stowplan_autoscaling.supply.pools import MIGRATED_LABEL
 from stowplan_scheduler.objects import Taint
 from stowplan_scheduler.quantity import NANOS, parse_quantity
@@ -31,7 +32,7 @@ from stowplan_scheduler.resources import pod_requests
 from stowplan_scheduler.selectors import required_node_affinity_matches
 from stowplan_scheduler.tolerations import find_untolerated_taint
 
-from .pools import MigratedPool
+from .pools import MigratedPool, is_automatic
 
 
 class Member(NamedTuple):
@@ -54,6 +55,25 @@ class Membership:
             # The loader reports an invalid pool, with its file and field.
             with suppress(ValidationError):
                 self._pools[key_of(pool).name] = PoolSpec.model_validate(without_nulls(at(pool, "spec")))
+
+    def may_take(self, pod: Object) -> bool:
+        """Return whether the labels and taints of some NodePool allow a pod, or a pod template."""
+        spec = pod_of({}, at(pod, "spec")).spec
+        selector = Requirements.of_labels(spec.node_selector or {})
+        affinity = spec.affinity.node_affinity if spec.affinity else None
+        required = affinity.required_during_scheduling_ignored_during_execution if affinity else None
+        terms = required.node_selector_terms if required else ()
+        choices = [selector.adding(Requirements.of_expressions(term.match_expressions)) for term in terms] or [selector]
+        automatic = frozenset(key for choice in choices for key in choice.keys if is_automatic(key))
+        for name, pool in self._pools.items():
+            claim = pool.template.spec
+            rules = (Requirement.of(rule.key, rule.operator, rule.values) for rule in claim.requirements)
+            offered = Requirements.of_labels({**pool.template.metadata.labels, NODE_POOL: name}).adding(rules)
+            taints = [Taint(**taint.model_dump()) for taint in claim.taints]
+            is_tolerated = find_untolerated_taint(taints, spec.tolerations) is None
+            if is_tolerated and any(offered.compatible(choice, automatic) for choice in choices):
+                return True
+        return False
 
     def join(
         self, node: Object, pods: Sequence[Object], group: MigratedPool, successors: Mapping[Key, Object]

@@ -15,6 +15,7 @@ from stowplan_autoscaling.loading.pools.autoscaler_groups import pool_name_of
 from stowplan_autoscaling.loading.pools.flag_checksums import node_autoscaler_in
 from stowplan_autoscaling.loading.workloads.pool_use import pod_of
 from stowplan_autoscaling.spec.option_terms import MIGRATED_SNAPSHOT
+from stowplan_autoscaling.supply.cluster_autoscaler.pods import SAFE_TO_EVICT
 from stowplan_autoscaling.supply.pools import KARPENTER_POOL_LABEL, POOL_LABEL
 from stowplan_scheduler.quantity import parse_quantity
 
@@ -23,6 +24,8 @@ if TYPE_CHECKING:
 
 POOLS_FILE: Final = "nodepools.yaml"
 CLASSES_FILE: Final = "nodeclasses.yaml"
+KEPT_GROUP: Final = "stowplan.io/kept-group"
+"""After a move, the nodes of a group that no NodePool replaces have this annotation, with the group's name."""
 
 
 class MovedWorkload(NamedTuple):
@@ -45,9 +48,28 @@ def moved_group(labels: Mapping[str, str]) -> str:
     return label and pool_name_of(label)
 
 
+def kept_nodes(after: Sequence[Manifest]) -> dict[str, str]:
+    """Return the group of each node that stays, because no NodePool accepts any pod of that group."""
+    annotations = {node.name: at(node.value, "metadata", "annotations") for node in after if node.kind == "Node"}
+    return {name: own[KEPT_GROUP] for name, own in annotations.items() if KEPT_GROUP in own}
+
+
+def bare_pods(objects: Sequence[Manifest]) -> list[Manifest]:
+    """Return the pods without an owner that run in a node group, and that the Cluster Autoscaler would not evict."""
+    nodes = {node.name for node in objects if node.kind == "Node" and moved_group(labels_of_node(node))}
+    return [
+        pod
+        for pod in objects
+        if pod.kind == "Pod" and dig(pod.value, "spec", "nodeName") in nodes
+        if not controller_ref(pod) and not _has_ended(pod)
+        if at(pod.value, "metadata", "annotations").get(SAFE_TO_EVICT) != "true"
+    ]
+
+
 def moved_workloads(before: Sequence[Manifest], after: Sequence[Manifest]) -> Iterator[MovedWorkload]:
     """Yield the workloads for which Karpenter will buy nodes: those with pods in a node group, or without pods."""
     nodes = {node.name for node in before if node.kind == "Node" and moved_group(labels_of_node(node))}
+    nodes -= kept_nodes(after).keys()
     old, new = Owners(before), Owners(after)
     pods: dict[str, list[Manifest]] = defaultdict(list)
     for pod in before:
