@@ -7,6 +7,7 @@ from typing import Final
 from stowplan_autoscaling.inputs.keys import Key
 
 from .report import ReportPart
+from .survey import PastIncident
 
 _TOTAL_OF: Final = {
     "cost": "cost",
@@ -48,7 +49,8 @@ class BacktestCurve(ReportPart, frozen=True, kw_only=True):
 class BacktestWait(ReportPart, frozen=True, kw_only=True):
     """The mean seconds for which a group's one-off pods waited for a node.
 
-    `displaced` is the share of the cluster's work that the difference moves to another time.
+    `displaced` is the share of the cluster's work that the difference moves to another time. `on_new_node` is
+    the part of `recorded` in which a pod's node already existed, and took no such pod yet.
     """
 
     workload: str
@@ -56,6 +58,7 @@ class BacktestWait(ReportPart, frozen=True, kw_only=True):
     recorded: float
     predicted: float
     displaced: float
+    on_new_node: float = 0.0
 
     @property
     def is_missed(self) -> bool:
@@ -80,6 +83,8 @@ class Backtest(ReportPart, frozen=True, kw_only=True):
     backlog_curves: tuple[BacktestCurve, ...] = ()
     """The mean backlog of each queue worker, and its curve; both are named after the workload."""
     waits: tuple[BacktestWait, ...] = ()
+    missed_incidents: tuple[PastIncident, ...] = ()
+    """The recorded outages and waits of services of which no run has even half."""
 
     @property
     def missed_waits(self) -> list[BacktestWait]:

@@ -72,6 +72,8 @@ class RunPod(_Change, tag="pod", frozen=True, kw_only=True):
     memory: _Amount = 0.0
     node: str = ""
     waited: _Seconds | None = None
+    waited_on_node: _Seconds = 0.0
+    """The part of `waited` in which its new node existed, and had taken no such pod yet."""
     elapsed: _Seconds = 0.0
     """How long it has run before `at`. A retry has to repeat that too."""
     growth: tuple[tuple[_Seconds, _Amount], ...] = ()

@@ -11,6 +11,7 @@ from stowplan_autoscaling.experiment.today.corroboration import (
     unexplained,
     with_cause,
     with_possibilities,
+    with_recorded_outage,
     with_recorded_time,
     with_throttling,
 )
@@ -163,3 +164,13 @@ def test_a_wait_yields_only_to_the_cause_that_the_replay_had_at_that_time():
     assert unexplained([PAST_WAIT, explained], [at_limit]) == [PAST_WAIT]
     assert unexplained([explained], [slow]) == [explained]
     assert with_recorded_time(at_limit, [PAST_WAIT]) == at_limit
+
+
+@pytest.mark.parametrize(("first", "real", "is_cause"), [(600, 50, True), (1200, 50, False), (600, 400, False)])
+def test_the_replay_explains_a_recorded_outage_only_of_the_same_time_and_a_like_length(first, real, is_cause):
+    past = [stored("recorded-outages", seconds=real, outages=1, at="10:00", first_begin=660, longest_begin=660)]
+    loaded = SimpleNamespace(spec=SimpleNamespace(start=0))
+    (found,) = with_possibilities([with_recorded_outage(outage("spot-interruption", first=first), past, loaded)], past)
+    assert is_urgent(found) == is_cause
+    assert unexplained(past, [found]) == ([] if is_cause else past)
+    assert (f"had no ready pod for {real} s" in found.title) == is_cause

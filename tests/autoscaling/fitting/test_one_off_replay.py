@@ -11,10 +11,12 @@ from stowplan_autoscaling.edits.setters.workloads import setters_of
 from stowplan_autoscaling.experiment import plan_of
 from stowplan_autoscaling.experiment.confidence.backtest import backtest_of
 from stowplan_autoscaling.experiment.confidence.coverage import coverage_of
+from stowplan_autoscaling.experiment.confidence.wait_backtest import wait_gap
 from stowplan_autoscaling.experiment.executors.cell import run_cell
 from stowplan_autoscaling.fitting import History, Series, Settings, Signal, fit, write_directory
 from stowplan_autoscaling.loading.owners import RECORDED_POD
 from stowplan_autoscaling.loading.queries.job_groups import runs_by_group
+from stowplan_autoscaling.results.survey import read_incidents
 from stowplan_autoscaling.results.workload_findings import recorded_findings
 from support.recorded_cluster import NAMESPACE, START, Life, RecordedCluster, container
 
@@ -259,3 +261,16 @@ def test_evictions_are_incidents_of_a_workload_or_a_group(tmp_path):
     assert found.message.startswith(
         "kubelets in the real cluster evicted 4 pods: EphemeralRunner shop/linux-runner (2)"
     )
+
+
+@pytest.mark.parametrize(("created", "cause"), [(330, "a new node took no pod for 11.5 min"), (1000, "Kueue")])
+def test_the_time_since_the_creation_of_a_pods_node_is_not_blamed_on_a_queue(tmp_path, created, cause):
+    story = Story()
+    story.gpu_pool()
+    story.gpu_node("gpu-0", created, 1500)
+    story.record(Signal.NODE_CREATED, START + created, node="gpu-0")
+    story.pod("train-1", "gpu-0", 300, 1020, 1400, gpus=1)
+    loaded = story.plan(tmp_path).first
+    played(loaded, tmp_path)
+    assert cause in wait_gap(backtest_of(loaded, [str(tmp_path / "run")]).missed_waits).remedy
+    assert [(found.kind, found.seconds) for found in read_incidents(loaded.source)] == [("job-wait", 720)]

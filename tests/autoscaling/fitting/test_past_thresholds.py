@@ -35,6 +35,7 @@ def codes(
     more=None,
     needs=1,
     placeholders=(),
+    as_incidents=False,
 ):
     """A node is the minute at which its oldest pod was created, and the minute at which it joined."""
     replicas, is_scraped = replicas * np.ones(len(MINUTES)), ~during(*gaps)
@@ -62,6 +63,8 @@ def codes(
     web = {"kind": kind, "metadata": {"namespace": "shop", "name": "web"}, "spec": {"template": template}}
     snapshot = SimpleNamespace(needs={WEB: SimpleNamespace(ready=needs)})
     with patch.object(past, "placeholders_of", return_value=placeholders):
+        if as_incidents:
+            return [(found.kind, found.seconds) for found in past.past_incidents([web], history, snapshot)]
         return [found.code for found in past.past_findings([web], history, snapshot, None)]
 
 
@@ -137,3 +140,17 @@ def test_a_history_without_ready_replicas_says_so_without_a_warning(is_scraped):
     check_series([{"kind": "Deployment", "metadata": {"name": "web"}}], history, out)
     said = {"assumptions": [f"outages that have ended were not checked, because the history lacks {name}"]}
     assert out.recording == {"warnings": [], **({} if is_scraped else said)}
+
+
+@pytest.mark.parametrize(
+    ("history", "incidents"),
+    [
+        ({"bound": [22]}, [("wait", 120)]),
+        ({"bound": [21.5]}, []),
+        ({"bound": [24], "nodes": [(20, 23.5)]}, [("wait", 240)]),
+        ({"bound": [24], "placeholders": [WEB]}, []),
+        ({"replicas": 1, "down": [(10, 15)]}, [("outage", 300)]),
+    ],
+)
+def test_a_wait_is_stated_from_two_minutes_even_during_an_ordinary_boot(history, incidents):
+    assert codes(**{"replicas": 1 + (MINUTES >= 20), **history}, as_incidents=True) == incidents

@@ -186,4 +186,4 @@ def test_a_failed_query_costs_only_the_outages(cluster, url, history, monkeypatc
     assert without.gaps == history.gaps
     assert "outages that have ended are not named" in without.warnings[-1]
     whole, lacking = files_of(cluster, history), files_of(cluster, replace(without, warnings=history.warnings))
-    assert [name for name in whole if whole[name] != lacking[name]] == ["data/past.json"]
+    assert [name for name in whole if whole[name] != lacking[name]] == ["data/past.json", "data/incidents.json"]

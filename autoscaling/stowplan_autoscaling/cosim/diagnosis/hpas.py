@@ -218,6 +218,8 @@ class HpaDiagnosis:
             cause = "downstream"
         elif history.at_max.is_open and self._workload is not None and self._workload.states["ready"] < row.desired:
             cause = "pods-not-ready"
+        elif row.metric not in {"cpu", "memory"} and self._has_replayed_metric():
+            cause = "may-be-backlog"
         elif row.metric == "cpu" and is_percent and row.target:
             peak = row.target * needed / row.desired
             cause = "low-target" if is_target_low(row.target, peak) else cause
@@ -236,6 +238,11 @@ class HpaDiagnosis:
             useful=row.desired if useful is None else min(useful, row.desired),
             seconds=history.at_max.seconds,
         )
+
+    def _has_replayed_metric(self) -> bool:
+        """Return whether a metric is only replayed, since nobody has said whether it is a rate or a backlog."""
+        gaps = self._world.simulation.gaps
+        return any(gap.code == "effect-replayed" and self._target in gap.workloads for gap in gaps)
 
     def _needed(self, row: AutoscalerSample) -> int:
         """Return the replicas that the load needed at its peak.

@@ -26,6 +26,7 @@ from stowplan_scheduler.quantity import NANOS, parse_quantity
 from .boot_time import boot_time_notes
 from .manifests import manifest_notes
 from .minor_caveats import minor_frozen
+from .probed_starts import long_delay_notes
 
 if TYPE_CHECKING:
     from stowplan_autoscaling.experiment.judging.ranking import Bands
@@ -106,6 +107,8 @@ def _general(plan: Plan, bands: Bands, *, is_estimate: bool) -> Iterator[Note]:
     if spec.recording is not None:
         yield from _spot_rate(plan, bands)
         yield from _boot_time(plan, bands)
+        if len(plan.candidates) == 1:
+            yield from long_delay_notes(plan.first)
         for found in spec.recording.as_notes():
             if not found.is_decisive:
                 yield found if found.code == "missing-series" else note("history-warning", *found.clauses)

@@ -17,7 +17,7 @@ from stowplan_autoscaling.results.backtest import Backtest, BacktestCurve, Backt
 from stowplan_autoscaling.results.levels import rounded
 from stowplan_scheduler.timestamps import format_time
 
-from .wait_backtest import backtest_waits
+from .wait_backtest import backtest_waits, missed_incidents
 
 if TYPE_CHECKING:
     from stowplan_autoscaling.loading.load import LoadedSimulation
@@ -70,6 +70,7 @@ def backtest_of(baseline: LoadedSimulation, folders: Sequence[str]) -> Backtest 
         workloads=tuple(figure for figure, _ in each),
         curves=tuple(curve for _, curve in totals + each[:WORST_CURVES] + workers),
         waits=tuple(backtest_waits(baseline, folders, duration)),
+        missed_incidents=tuple(missed_incidents(baseline, folders, duration)),
         backlogs=tuple(figure for figure, _ in backlogs),
         backlog_curves=tuple(curve for _, curve in backlogs),
     )

@@ -28,6 +28,7 @@ from stowplan_scheduler.config import default_configuration
 from stowplan_scheduler.quantity import NANOS, parse_quantity
 
 from .minor_caveats import minor_gaps
+from .probed_starts import shorter_delay_notes
 
 if TYPE_CHECKING:
     from stowplan_autoscaling.diff.effects import Changes
@@ -64,6 +65,7 @@ def change_assumptions(
             *_zones(plan.first, loaded),
             *_addresses(plan.first, loaded),
             *_processors(*(_cost_by_processor(plan.loaded[who], runs[who]) for who in (plan.baseline, name))),
+            *shorter_delay_notes(plan.first, loaded),
             *_of_workloads(change, loaded),
         ):
             about.setdefault(found, []).append(name)

@@ -1,4 +1,4 @@
-"""Compare how long one-off pods waited for a node in the real cluster and in the runs of the unchanged one."""
+"""Compare how long pods waited for a node, and how long workloads were down, in the real cluster and its replay."""
 
 from __future__ import annotations
 
@@ -12,7 +12,9 @@ from stowplan_autoscaling.experiment.measures.pods import Pods, read_pods_by_wor
 from stowplan_autoscaling.experiment.measures.run_tables import number, read_rows
 from stowplan_autoscaling.loading.typed import typed_object
 from stowplan_autoscaling.results.backtest import BacktestWait
+from stowplan_autoscaling.results.folder import read_summary
 from stowplan_autoscaling.results.levels import rounded
+from stowplan_autoscaling.results.survey import PastIncident, read_incidents
 from stowplan_autoscaling.spec.errors import some_of
 from stowplan_autoscaling.spec.gaps import new_gap
 from stowplan_autoscaling.spec.recording import Gap
@@ -47,7 +49,24 @@ def backtest_waits(baseline: LoadedSimulation, folders: Sequence[str], duration:
             recorded=rounded(recorded),
             predicted=rounded(predicted),
             displaced=rounded(sum(weights[pod.template] * min(shift, pod.seconds) for pod in pods)),
+            on_new_node=rounded(fmean(pod.waited_on_node for pod in pods)),
         )
+
+
+def missed_incidents(baseline: LoadedSimulation, folders: Sequence[str], duration: float) -> Iterator[PastIncident]:
+    """Yield the recorded outages and waits of services of which no run has even half. Raises DamagedTableError."""
+    incidents = [incident for incident in read_incidents(baseline.source) if incident.kind != "job-wait"]
+    if not incidents:
+        return
+    simulated: dict[tuple[str, str], list[float]] = defaultdict(list)
+    for folder in folders:
+        for workload in read_summary(folder).workloads:
+            simulated["outage", workload.workload].append(workload.outage_seconds)
+        for name, pods in read_pods_by_workload(Path(folder)).items():
+            simulated["wait", name].append(float(pods.until_placed(duration).seconds.max(initial=0.0)))
+    for incident in incidents:
+        if max(simulated[incident.kind, incident.workload], default=0.0) < incident.seconds / 2:
+            yield incident
 
 
 def wait_gap(waits: Sequence[BacktestWait]) -> Gap:
@@ -59,7 +78,12 @@ def wait_gap(waits: Sequence[BacktestWait]) -> Gap:
     )
     if others := [wait.workload for wait in waits if wait is not worst]:
         reason += f", which also misses the waits of {some_of(others, 1)}"
-    return new_gap("waits-not-reproduced", reason, workloads=[wait.workload for wait in waits])
+    remedy = None
+    if worst.on_new_node >= (worst.recorded - worst.predicted) / 2 > 0:
+        # A pod that a job queue holds causes no launch.
+        idle = seconds(round(worst.on_new_node))
+        remedy = f"find out why a new node took no pod for {idle}. A GPU driver or a startup taint can cause that"
+    return new_gap("waits-not-reproduced", reason, remedy=remedy, workloads=[wait.workload for wait in waits])
 
 
 def _mean_wait(pods: Pods | None, duration: float) -> float:

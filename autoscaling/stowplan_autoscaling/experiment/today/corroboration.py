@@ -3,7 +3,10 @@
 from __future__ import annotations
 
 from collections.abc import Iterator, Sequence
+from math import inf
 from typing import TYPE_CHECKING, Final
+
+from msgspec.structs import replace
 
 from stowplan_autoscaling.experiment.comparison import Finding
 from stowplan_autoscaling.kernel import SECOND
@@ -19,8 +22,26 @@ from .merging import fault_of, is_urgent, restated
 if TYPE_CHECKING:
     from stowplan_autoscaling.loading.load import LoadedSimulation
 
+_SAME_TIME: Final = 180
+"""An outage of the replay is a recorded one if they begin within this many seconds."""
 _THROTTLING_PER_HOLD: Final = 4
 """A slow scale-up explains throttling that lasts up to this many times as long, since its pods still have to start."""
+
+
+def with_recorded_outage(found: Finding, past: Sequence[report.Finding], loaded: LoadedSimulation) -> Finding:
+    """Return a replay's outage with the real figures, if the history has an outage of that time and a like length."""
+    if found.code != "no-ready-pod" or found.lasted is not None or found.down_workload:
+        return found
+    begin = loaded.spec.start / SECOND + float(found.evidence["first"])
+    for ended in past:
+        if ended.code == "recorded-outages" and ended.objects == found.objects:
+            real = ended.evidence
+            shifts = [abs(float(real[name]) - begin) for name in ("first_begin", "longest_begin") if name in real]
+            if min(shifts, default=inf) <= _SAME_TIME and found.cost.outage_seconds >= float(real["seconds"]) / 2:
+                figures = {"seconds": real["seconds"], "outages": real["outages"], "recorded_at": real["at"]}
+                cost = replace(found.cost, outage_seconds=float(real["seconds"]), unserved=0.0)
+                return restated(replace(found, cost=cost), found.evidence | figures)
+    return found
 
 
 def with_possibilities(of_runs: Sequence[Finding], read: Sequence[report.Finding]) -> Iterator[Finding]:
@@ -48,7 +69,9 @@ def _needs_proof(found: report.Finding) -> bool:
     code, reason = all_codes().get(found.code), str(found.evidence.get("reason"))
     if code is None or not code.possible_title or found.lasted is not None or found.down_workload:
         return False
-    return reason not in CONSTRAINTS and not reason_has(reason, Trait.OF_ANOTHER)
+    return (
+        "recorded_at" not in found.evidence and reason not in CONSTRAINTS and not reason_has(reason, Trait.OF_ANOTHER)
+    )
 
 
 def _bears_out(fact: report.Finding, found: Finding) -> bool:

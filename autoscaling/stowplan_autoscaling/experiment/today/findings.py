@@ -17,7 +17,14 @@ from stowplan_autoscaling.results.quotes import read_messages
 from stowplan_autoscaling.results.report import FindingCost
 from stowplan_autoscaling.results.survey import read_past, read_started, read_survey, read_symptoms
 
-from .corroboration import unexplained, with_cause, with_possibilities, with_recorded_time, with_throttling
+from .corroboration import (
+    unexplained,
+    with_cause,
+    with_possibilities,
+    with_recorded_outage,
+    with_recorded_time,
+    with_throttling,
+)
 from .idle_autoscaler import is_idle_autoscaler, with_missing_scale_up
 from .kept_nodes import kept_node_findings
 from .merging import one_for_each_fault, restated
@@ -57,6 +64,7 @@ def findings_of_today(of_runs: Sequence[Finding], plan: Plan, runs: Mapping[int,
         past = [with_cause(ended, first_run.explanations, plan.first) for ended in read_past(plan.whole.source)]
         of_runs = [with_throttling(found, plan.first) for found in of_runs]
         if plan.first.recording is not None:
+            of_runs = [with_recorded_outage(found, past, plan.first) for found in of_runs]
             of_runs = list(with_possibilities(of_runs, [*symptoms, *past]))
         of_runs = [with_recorded_time(found, past) for found in of_runs]
         of_runs = [*of_runs, *(_stated(found, plan) for found in unexplained(past, of_runs))]

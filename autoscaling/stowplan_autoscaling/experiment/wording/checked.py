@@ -24,6 +24,7 @@ from stowplan_autoscaling.text.durations import seconds
 
 from . import parts
 from .effect import no_effect_clause, rebuilt_sentences, rollout_lines, saving_source, untested_setting
+from .incidents import missed_incident_sentences
 from .profiles import has_own_nodes, pending_lines, profile_lines
 from .restarts import bill_sentences
 from .side_effects import side_effects
@@ -82,7 +83,7 @@ def doubt_blocks(report: ComparisonReport, subjects: Sequence[Subject]) -> list[
     if report.backtest is not None:
         # The changed workloads have their own doubts and gaps, and the error of the others does not matter here.
         backtest = parts.backtest_sentence(replace(report.backtest, workloads=()))
-    doubts = _lines(subjects, _doubts)
+    doubts = [missed_incident_sentences(report, subjects), *_lines(subjects, _doubts)]
     if all_do_harm(subjects):
         behind_harm = [note.sentences for note in notes if note.code in _BEHIND_HARM]
         shown = [*behind_harm, *warnings, "" if report.scope.is_whole_cluster else scope]

@@ -25,6 +25,7 @@ from .cluster_headline import broken_headline
 from .explanations import cluster_explanations
 from .finding_cards import Patches, edit_command, finding_card
 from .finding_order import CARDS, cluster_findings, is_small, without_risks_of_the_broken
+from .incidents import missed_incident_sentences, recorded_wait_sentence
 from .jobs import job_sentence
 from .narrowing import selection_sentence
 from .nodes import node_table, pool_size_table, pool_table
@@ -76,12 +77,14 @@ def cluster_answer(
     pools = replace(pools, title=above_pools)
     if is_brief:
         money_table, pools = replace(money_table, is_folded=True), replace(pools, is_folded=True)
+    waits = Paragraph(recorded_wait_sentence(report, ordered), is_apart=True)
     if broken:
         headline = Paragraph(
             " ".join([*asked_sentences(report), broken_headline(broken)]), "headline", badge=Cell("broken", "bad")
         )
         body = [
             *problems,
+            waits,
             Paragraph(" ".join(filter(None, [*money_sentences, week_sentence(report)])), is_apart=True),
             money_table,
             why,
@@ -90,7 +93,7 @@ def cluster_answer(
         is_fine = not report.only and not any(map(is_broken, findings))
         sentences = [*asked_sentences(report), "Nothing is broken." if is_fine else "", *money_sentences]
         headline = Paragraph(" ".join(filter(None, sentences)), "headline")
-        body = [Paragraph(week_sentence(report), is_apart=True), money_table, why, *problems]
+        body = [waits, Paragraph(week_sentence(report), is_apart=True), money_table, why, *problems]
     checked, further = _checked(report)
     fullness = "" if report.only else _fullness(report)
     if is_far_off and not is_brief:
@@ -260,6 +263,7 @@ def _checked(report: ComparisonReport) -> tuple[list[str], list[str]]:
             shown.append(f"The history lacks {count:,} series. --details names them, and what they would show.")
     if report.backtest is not None and report.backtest.missed_waits:
         shown.append(parts.backtest_sentence(report.backtest))
+    shown.append(missed_incident_sentences(report))
     if not report.scope.is_replayed:
         shown.append("Outages and node churn over time were not checked, because they need a replay.")
     return shown, further

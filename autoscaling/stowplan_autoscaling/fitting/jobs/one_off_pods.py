@@ -8,7 +8,7 @@ from typing import TYPE_CHECKING, Final
 
 import msgspec
 
-from stowplan_autoscaling.fitting.history import History, Signal
+from stowplan_autoscaling.fitting.history import History, Signal, largest
 from stowplan_autoscaling.fitting.output import Output, duration, quantity
 from stowplan_autoscaling.fitting.snapshot import Object, Owners, controller_key, created_at, dig, key_of
 from stowplan_autoscaling.fitting.spellings import resource_names
@@ -93,6 +93,7 @@ class OneOffPods:
         job_retries = JobRetries(self._objects, grouped_siblings, out)
         run_times = RunTimes(grouped)
         usual_containers = _usual_containers(grouped, grouped_siblings)
+        setups = _node_setups(runs, self._history)
         arrivals = []
         for group, pods in groups.items():
             workload = workloads[group]
@@ -108,7 +109,12 @@ class OneOffPods:
                 )
                 seconds = self._run_time(run, group, run_times, workload, out) - overhead
                 usage = RunPod(at=0, template=self._name(template), seconds=0, cpu=round(cpu, 3), memory=int(memory))
-                arrivals.append((run.created, self._timed(usage, run, seconds, overhead, settle)))
+                arrival = self._timed(usage, run, seconds, overhead, settle)
+                if arrival.waited and run.node in setups:
+                    created, first_used = setups[run.node]
+                    on_node = min(max(first_used - max(created, run.created), 0.0), arrival.waited)
+                    arrival = msgspec.structs.replace(arrival, waited_on_node=round(on_node, 1))
+                arrivals.append((run.created, arrival))
                 self.keys.add(run.pod)
         self.arrivals += [arrival for _, arrival in sorted(arrivals, key=lambda pair: pair[0])]
 
@@ -191,6 +197,16 @@ class OneOffPods:
         # The real pod's use was within the limits of all its containers.
         cpu, memory = min(run.cpu, limits.get("cpu") or run.cpu), min(run.memory, 0.99 * (limits.get("memory") or 1e15))
         return containers or [container_of("main", {})], cpu, memory
+
+
+def _node_setups(runs: Sequence[PodRun], history: History) -> dict[str, tuple[float, float]]:
+    """Return, for each node that was created in the window, that time and when it took the first of these pods."""
+    created = largest(history.of(Signal.NODE_CREATED), "node")
+    first_used: dict[str, float] = {}
+    for run in runs:
+        if run.began is not None and (run.node,) in created and created[run.node,] >= history.start:
+            first_used[run.node] = min(run.began, first_used.get(run.node, run.began))
+    return {node: (created[node,], used) for node, used in first_used.items()}
 
 
 def _usual_containers(

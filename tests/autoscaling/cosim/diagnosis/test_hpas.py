@@ -111,3 +111,15 @@ def test_flapping_is_named_with_the_short_window(tmp_path):
 def test_an_hpa_that_follows_its_load_is_no_finding(tmp_path):
     demand = [visits(steps(("0s", 40), ("5m", 90), ("15m", 40)))]
     assert play(tmp_path, scene(deployment(), hpa(), demand=demand, duration="30m", settle="1m")).codes == []
+
+
+@pytest.mark.parametrize(("code", "cause"), [("effect-replayed", "may-be-backlog"), ("usage-unknown", "load")])
+def test_a_metric_that_may_be_a_backlog_gives_no_maximum(tmp_path, code, cause):
+    trigger = {"type": "rabbitmq", "metadata": {"queueName": "mail", "mode": "QueueLength", "value": "10"}}
+    scaler = keda("ScaledObject", trigger, minReplicaCount=4, maxReplicaCount=4)
+    document = queued(deployment(replicas=4), scaler, rate=steps(("0s", 10)))
+    document["spec"]["recording"] = {
+        "gaps": [{"code": code, "reason": "unknown", "workloads": ["Deployment shop/web"]}]
+    }
+    (found,) = [found for found in play(tmp_path, document).report.finding_details if found.code == "hpa-at-max"]
+    assert (found.cause, bool(found.edits)) == (cause, cause == "load")

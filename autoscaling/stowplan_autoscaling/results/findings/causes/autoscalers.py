@@ -151,6 +151,11 @@ AT_MAXIMUM: Final = {
         Fix("raise the target", on_objects(_KINDS, _usual_target)),
     ),
     "load": Cause((_READING, "the load asked for up to {wanted:replica}"), RAISE_MAXIMUM),
+    "may-be-backlog": Cause(
+        (_READING, "that metric may be a backlog, so it does not say how many replicas the load needs"),
+        Next("check that the target suits the metric, and annotate the autoscaler with what the metric is"),
+        title="{object} was held at maxReplicas ({replicas})",
+    ),
     "not-falling": Cause(
         (_READING, "that metric does not fall with more replicas"), Fix("remove that metric from the HPA", _DROP_METRIC)
     ),
