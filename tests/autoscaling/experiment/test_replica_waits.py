@@ -202,7 +202,7 @@ def test_one_workload_is_named_only_if_it_has_most_of_the_difference():
 
 def test_the_table_tells_replicas_that_already_run_from_a_faster_start():
     def last_row(after):
-        return wait_rows(SimpleNamespace(wait=wait_effect(runs(60, stage="start"), after, {WEB})))[-1]
+        return wait_rows(SimpleNamespace(wait=wait_effect(runs(60, stage="start"), after, {WEB})))[-1][:3]
 
     assert last_row(runs(60, stage="start", pods=3, replicas=9)) == ("Needed replicas that already run", "0%", "70%")
     assert last_row(runs(20, stage="start", pods=9, replicas=6)) == ("Of that, for the pod to start", "60 s", "20 s")

@@ -11,6 +11,7 @@ from msgspec.structs import replace
 from stowplan_autoscaling.diff.restarts import eases_consolidation, edits_scale_down, restarts_between
 from stowplan_autoscaling.experiment.comparison import CandidateReport, ComparisonReport, Control, Difference
 from stowplan_autoscaling.experiment.edit_effect import RunState, is_in
+from stowplan_autoscaling.experiment.judging.moved_outcomes import FLOORS
 from stowplan_autoscaling.experiment.judging.outcomes import BILLS, COSTS
 from stowplan_autoscaling.experiment.judging.statistics import band, quantile
 from stowplan_autoscaling.experiment.pricing.choice import Prices
@@ -19,6 +20,7 @@ from stowplan_autoscaling.experiment.pricing.passed_over import cheaper_gpus, fr
 from stowplan_autoscaling.experiment.pricing.swaps import doubt_about_swaps
 from stowplan_autoscaling.results.cost_choice import CostChoice
 from stowplan_autoscaling.results.levels import rounded
+from stowplan_autoscaling.spec.measures import family_of
 from stowplan_autoscaling.spec.option_terms import terms_of
 
 from .findings import findings_of
@@ -164,11 +166,27 @@ def _control(plan: Plan, candidate: CandidateReport, costing: Costing) -> Contro
         nodes=len(restarts.nodes),
         jobs=tuple(sorted(restarts.jobs)),
         metrics={name: values for name, values in bands.items() if values is not None},
+        outcomes=_moved_by_restarts(costing.evidence),
         moves_cost=costing.against is not None and costing.evidence.restart_costs.restarts_matter,
         cost_against=costing.against or "control",
         ended_findings=tuple(found for found in today if not is_in(found, restarted)),
         unused_commitment=quantile([run.unused_commitment for run in runs], 0.5),
     )
+
+
+def _moved_by_restarts(evidence: Evidence) -> dict[str, float]:
+    """Return the control's medians of the outcomes in which it differs from the untouched cluster."""
+    names = {name for run in (*evidence.control, *evidence.untouched) for name in run.values}
+    moved = {}
+    for name in sorted(name for name in names if family_of(name) in FLOORS):
+        # A run leaves out a workload's outcome if that is zero.
+        untouched, restarted = (
+            quantile([run.values.get(name, 0.0) for run in side], 0.5)
+            for side in (evidence.untouched, evidence.control)
+        )
+        if restarted != untouched:
+            moved[name] = rounded(restarted)
+    return moved
 
 
 def _by_seed(found: Mapping[Cell, Measures], candidate: str) -> dict[int, Measures]:

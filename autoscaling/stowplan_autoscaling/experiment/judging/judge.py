@@ -8,6 +8,8 @@ from dataclasses import dataclass, field, replace
 from statistics import fmean
 from typing import TYPE_CHECKING, Final, NamedTuple, get_args
 
+from msgspec import structs
+
 from stowplan_autoscaling.experiment.amounts import amount, money
 from stowplan_autoscaling.experiment.comparison import Difference, MetricReport, Ruling, RulingKind
 from stowplan_autoscaling.results.levels import rounded
@@ -96,7 +98,8 @@ def judge(
     rulings = [each for each in checked if each.candidate == case.candidate]
     for weighed in found:
         name = weighed.metric
-        decision.differences[name] = with_outcome(given[name], weighed.sample, weighed.weight)
+        judged = with_outcome(given[name], weighed.sample, weighed.weight)
+        decision.differences[name] = structs.replace(judged, workload=case.workload_of(name))
         is_repeated = name in COSTS and name != bill
         decides = name in goals if goals else not is_repeated
         if decides and weighed.weight is Weight.UNDECIDED and weighed.matters:

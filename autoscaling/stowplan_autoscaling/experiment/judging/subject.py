@@ -19,6 +19,8 @@ from .restart_costs import RestartCosts
 
 _POD_AUTOSCALERS: Final = ("HorizontalPodAutoscaler", "ScaledObject")
 OF_JOBS: Final = ("podsWaited", "meanWait", "longestWait", "podsKilled", "podsRetried")
+_AGREEING_SEEDS: Final = 3
+_WAITING_PODS: Final = 3
 _SETTING_BEHIND: Final = {
     "when-empty": "consolidationPolicy",
     "consolidate-after": "consolidateAfter",
@@ -70,8 +72,19 @@ class Subject:
     @property
     def concerns_jobs(self) -> bool:
         """Return whether the change edits pods that run once, or moves their figures beyond noise."""
-        if any(self.has_moved(metric) for metric in OF_JOBS):
-            return True
+        return self.edits_jobs or any(self.has_moved(metric) for metric in OF_JOBS) or self._seeds_agree_on_waits()
+
+    def _seeds_agree_on_waits(self) -> bool:
+        """Return whether three or more seeds all have at least three more job pods that wait, or three fewer."""
+        if self.difference("podsWaited") is None:
+            return False
+        before, after = (side.metrics["podsWaited"].values for side in (self.baseline, self.candidate))
+        steps = [new - old for old, new in zip(before, after, strict=True) if old is not None and new is not None]
+        return len(steps) >= _AGREEING_SEEDS and (min(steps) >= _WAITING_PODS or max(steps) <= -_WAITING_PODS)
+
+    @property
+    def edits_jobs(self) -> bool:
+        """Return whether the change edits pods that run once, or the answer is narrowed to such pods."""
         return any(
             simulated_kind(Key.parse(effect.workload).kind) not in LONG_RUNNING
             for effect in self.candidate.workloads

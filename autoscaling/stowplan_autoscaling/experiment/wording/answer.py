@@ -41,6 +41,7 @@ from .landing import landing_tables
 from .manifests_answer import is_about_manifests, manifests_answer, of_new_installations
 from .narrowing import narrowed
 from .next_step import Correction, next_step
+from .outcome_rows import alternative_outcomes
 from .payback import payback_blocks
 from .peaks import most_replicas_sentence, week_sentence
 from .predictions import failed_checks
@@ -49,7 +50,7 @@ from .rests_on import rests_on
 from .side_effects import open_rulings
 from .sizes import alternative_blocks, comparison_blocks
 from .transitions import transition_blocks
-from .verdict import Outcome, Verdict, outcome_of, verdict_of
+from .verdict import Outcome, Verdict, is_open, outcome_of, verdict_of
 from .waits import wait_listing, wait_table
 
 _LINES: Final = 30
@@ -282,7 +283,9 @@ def _figures(report: ComparisonReport, subjects: Sequence[Subject], *, details: 
     if len(subjects) == 1:
         blocks = [*comparison_blocks(subjects[0]), replicas_for_requests(subjects[0].candidate)]
     else:
-        blocks = [*alternative_blocks(report), wait_listing(report)]
+        # The cards of an alternative that does harm have its figures.
+        passing = [subject for subject in subjects if not is_open(report, subject.candidate.name)]
+        blocks = [*alternative_blocks(report), *alternative_outcomes(passing), wait_listing(report)]
     blocks.append(wait_table(report))
     candidates = sorted(report.candidates, key=lambda candidate: not candidate.is_baseline)
     blocks.append(job_table(candidates, is_relevant=any(subject.concerns_jobs for subject in subjects)))

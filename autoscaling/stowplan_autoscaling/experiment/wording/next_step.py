@@ -9,6 +9,7 @@ from typing import Final, NamedTuple
 
 from stowplan_autoscaling.experiment.comparison import ComparisonReport
 from stowplan_autoscaling.experiment.judging.candidate_outcome import candidate_outcome, shrunk_at_assumed_load
+from stowplan_autoscaling.experiment.judging.moved_outcomes import moved_outcomes
 from stowplan_autoscaling.experiment.judging.stated_cost import deciding_releases
 from stowplan_autoscaling.experiment.judging.subject import Subject
 from stowplan_autoscaling.inputs.keys import Key
@@ -29,6 +30,7 @@ from . import parts
 from .effect import moves_to_spot, untested_setting
 from .failed_gate import gate_step
 from .growth import multiplies_load
+from .incidents import missed_incidents
 from .payback import undo_step
 from .repeating import Asked, GivenChange, WrittenPatches
 from .restarts import surge_advice
@@ -45,6 +47,7 @@ _FIELD_OF_KEY: Final = {
 _SCHEDULER_KINDS: Final = ("Scheduler", "KubeSchedulerConfiguration", "SchedulerConfiguration", "EKSControlPlane")
 _OF_ONE_POD: Final = frozenset({"fit", "admission", "reference", "apply"})
 _OF_MORE_REPLICAS: Final = frozenset({"admission", "rollout", "notRunning"})
+_NOT_MIGRATED: Final = ("selector-not-migrated", "group-not-migrated")
 _NO_GAIN: Final = "keep the cluster as it is, unless you want the change for another reason than its cost"
 
 
@@ -78,7 +81,7 @@ def _step(report: ComparisonReport, verdict: Verdict, asked: Asked, correction: 
     harms = {family_of(ruling.metric) or ruling.check for ruling in report.rulings if ruling.kind == "harm"}
     gaps = report.coverage.gaps if report.coverage else ()
     # Pods that no NodePool takes are the cause of their harm, and no drill or other setting mends that.
-    if lost := next((gap for gap in gaps if gap.candidates and gap.code == "selector-not-migrated"), None):
+    if lost := next((gap for gap in gaps if gap.candidates and gap.code in _NOT_MIGRATED), None):
         return lost.remedy, ""
     # Replicas on one node are also down when it is drained, and a budget would mend only that.
     needs_drill = "drill" in harms and (correction is None or harms == {"drill", "downtime"})
@@ -172,6 +175,9 @@ def _to_evaluate(report: ComparisonReport, asked: Asked) -> tuple[str, str]:
 def _remedy(report: ComparisonReport, gap: GapReport, asked: Asked) -> tuple[str, str]:
     if gap.code == "usage-unknown" and "--no-prometheus" in asked.options:
         return f"{gap.remedy}. Give --prometheus-url in place of --no-prometheus", ""
+    if gap.code == "poor-backtest" and (missed := missed_incidents(report)):
+        incident = f"the {missed[0].kind} of {Key.parse(missed[0].workload).path} from {missed[0].at}"
+        return f"the replay lacks {incident}, so choose a window without it (--end, --history)", ""
     broken = Key.parse(gap.finding.objects[0]) if gap.finding and gap.finding.objects else None
     if broken is not None and broken.kind == "NodePool" and broken.name not in report.node_groups:
         command = shlex.join(["kubectl", "describe", "nodepool.karpenter.sh", broken.name])
@@ -303,6 +309,8 @@ def _condition(subject: Subject) -> str:
         condition = "if you accept all effects above, "
     elif (wait := subject.candidate.wait) is not None and wait.is_clear and wait.is_longer:
         condition = "if you accept the longer wait, "
+    elif any(outcome.is_worse for outcome in moved_outcomes(subject)) and not deciding_releases(subject.candidate):
+        condition = "if you accept what gets worse in the table, "
     elif moves_pods(subject):
         condition = "if you want the pods to land as shown above, "
     # The record of a node group at the usual peak follows that of the window.
