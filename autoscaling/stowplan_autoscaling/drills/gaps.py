@@ -50,8 +50,12 @@ def guessed_workloads(kind: str, loaded: LoadedSimulation, recovery: Recovery) -
 def without_unknown_nodes(kind: str, loaded: LoadedSimulation, recovery: Recovery) -> tuple[Recovery, list[Gap]]:
     """Return the recovery with a gap in place of the harm to pods that lack a node which the provider may create."""
     gaps = []
-    providers = [gap for gap in loaded.gaps if gap.code in {"nodes-on-demand", "type-not-known"}]
-    for provider in (*providers, *loaded.scheduler_gaps):
+    for scheduler in loaded.scheduler_gaps:
+        if any(harm.workload in scheduler.workloads for harm in recovery.harms):
+            others = tuple(harm for harm in recovery.harms if harm.workload not in scheduler.workloads)
+            recovery = replace(recovery, harms=others)
+            gaps.append(unplaced_gap(scheduler.workloads, scheduler))
+    for provider in (gap for gap in loaded.gaps if gap.code in {"nodes-on-demand", "type-not-known"}):
         stranded = [
             harm
             for harm in recovery.harms

@@ -181,7 +181,7 @@ class Rehearsal:
                 self._misplacements[name] += calm[name].misplacements
                 if seed == self.first.spec.seed:
                     # A fault moves only some pods, and the others break a dropped rule when they are replaced.
-                    self._misplacements[name] += rebuilt_misplacements(self.first, loaded, changes)
+                    self._misplacements[name] += rebuilt_misplacements(self.first, loaded, changes, self._runs.stop)
                 gaps = [*changes.gaps(), *self._checked(name).gaps, *unsettled(short, calm[name].recovery.short_before)]
                 sides.append(CandidateDrills(self._runs, self._settings, calm[name], loaded, gaps, team))
             for kind in sorted(set(self._settings.kinds), key=_CHEAPEST_FIRST.index):

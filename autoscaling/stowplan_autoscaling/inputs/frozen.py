@@ -43,7 +43,7 @@ def _usual_remedy(reason: str) -> str:
     remedies = {
         AUTOSCALER: "plan with Prometheus history that has its metric, once the autoscaler has run",
         NO_CONTROLLER: f"take a whole snapshot with `stowplan snapshot`{or_model_it}",
-        OTHER_SCHEDULER: f"add its scheduler's profile with {Term.PROFILES}",
+        OTHER_SCHEDULER: f"add its scheduler's profile with {Term.PROFILES}, or try it on a test cluster",
         EXTENDER: "try it on a test cluster, since no simulation calls that extender",
         NATIVE_GANG: "try it on a test cluster, since only kube-scheduler places the gangs of scheduling.k8s.io",
         FARGATE: "work out its cost from the number and size of its pods",

@@ -194,10 +194,13 @@ class LoadedSimulation:
     @property
     def scheduler_gaps(self) -> list[Gap]:
         """Return a gap for each workload whose pods the real cluster may place where a run finds no node."""
-        return [
-            new_gap("workload-frozen", frozen.cause, remedy=frozen.remedy, workloads=[name])
-            for name, frozen in (self.frozen.of_other_schedulers if self.frozen else {}).items()
-        ]
+        if self.frozen is None:
+            return []
+        with terms_of(self.simulation):
+            return [
+                new_gap("workload-frozen", frozen.cause, remedy=frozen.remedy, workloads=[name])
+                for name, frozen in self.frozen.of_other_schedulers.items()
+            ]
 
     def with_seed(self, seed: int) -> LoadedSimulation:
         """Return what loading it with another seed would, provided that it `is_reseedable`."""

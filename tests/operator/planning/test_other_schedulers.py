@@ -5,6 +5,8 @@ from copy import deepcopy
 
 import pytest
 
+from stowplan_autoscaling.inputs.config_maps import SCHEDULER_CONFIGURATION
+from stowplan_autoscaling.loading.schedulers.running import running_schedulers, with_snapshot_data
 from stowplan_operator.resources.documents import configuration_of
 from support.commands import invoke
 from support.drill_clusters import Cluster
@@ -78,7 +80,12 @@ def test_more_of_their_pods_are_not_evaluated_even_if_the_run_has_no_room(tmp_pa
 
 
 @pytest.mark.parametrize(
-    ("cluster", "added"), [(with_model, model("other")), (volcano, model("other", {}, schedulerName="volcano"))]
+    ("cluster", "added"),
+    [
+        (with_model, model("other")),
+        (with_model, model("other", {GPU: "1"})),
+        (volcano, model("other", {}, schedulerName="volcano")),
+    ],
 )
 def test_a_new_workload_of_theirs_is_not_evaluated(tmp_path, cluster, added):
     assert apply(tmp_path, cluster(), [added], "--fail-on=harm").startswith("Not evaluated")
@@ -87,7 +94,37 @@ def test_a_new_workload_of_theirs_is_not_evaluated(tmp_path, cluster, added):
 @pytest.mark.parametrize("name", ["model", "other"])
 def test_a_misspelt_resource_is_still_harm(tmp_path, name):
     misspelt = model(name, {GPU: "1", "nvidia.com/gpumemory": "6000"})
-    assert apply(tmp_path, with_model(), [misspelt], "--fail-on=harm", code=3).startswith("Harm")
+    text = apply(tmp_path, with_model(), [misspelt], "--fail-on=harm", code=3)
+    assert text.startswith("Harm")
+    assert "6000 nvidia.com/gpumemory" in text.partition("Why")[2]
+
+
+def test_a_configuration_that_removes_the_extenders_is_not_evaluated(tmp_path):
+    cluster = with_model({GPU: "1"}, "default-scheduler")
+    text = apply(tmp_path, cluster, manifests("default", PLACEBO), *with_gpu_extender(tmp_path), GATE, code=3)
+    assert text.startswith("Not evaluated: the change removes the extenders of default-scheduler")
+
+
+def test_no_autoscaler_packs_pods_whose_resource_only_an_extender_counts(tmp_path):
+    disruption = {"consolidationPolicy": "WhenEmptyOrUnderutilized", "consolidateAfter": "0s"}
+    plan(tmp_path, with_model(cluster=Cluster(4, ["on-demand"], disruption=disruption)), "-q")
+    (today,) = json.loads((tmp_path / "out/comparison.json").read_text())["candidates"]
+    assert "Deployment shop/web" in today["evictions"]
+    assert "Deployment shop/model" not in today["evictions"]
+
+
+def test_more_load_is_no_harm_to_a_workload_whose_autoscaler_the_run_leaves_out(tmp_path):
+    cluster = with_model(SLICE | {"cpu": "100m"})
+    cluster.hpa("model", 2, "60m", 10)
+    assert plan(tmp_path, cluster, "-q", "--set", "load=3x", "--fail-on=harm").startswith("Not evaluated")
+
+
+def test_a_profile_whose_plugin_is_missing_does_not_hide_the_others():
+    own = {"schedulerName": "own", "plugins": {"multiPoint": {"enabled": [{"name": "OnlyInTheImage"}]}}}
+    configuration = configuration_of([own, {"schedulerName": "pack"}])
+    running = running_schedulers(with_snapshot_data([], {SCHEDULER_CONFIGURATION: configuration}), {})
+    assert list(running.worker_profiles) == ["pack"]
+    assert "OnlyInTheImage" in running.warnings[0]
 
 
 def test_harm_to_other_workloads_still_counts(tmp_path):
@@ -122,10 +159,16 @@ def test_a_profile_is_not_evaluated_only_if_it_would_get_their_pods(tmp_path, cl
     assert step in text.partition("Next:")[2]
 
 
-def test_the_advised_label_lets_the_route_pass(tmp_path):
-    opted_out = model()
+@pytest.mark.parametrize("kind", ["Deployment", "StatefulSet"])
+def test_the_advised_label_lets_the_route_pass(tmp_path, kind):
+    cluster, opted_out = with_model(), model() | {"kind": kind}
+    if kind == "StatefulSet":
+        cluster.items = [item for item in cluster.items if not item["metadata"]["name"].startswith("model")]
+        owner = cluster.add(deepcopy(opted_out))
+        for name in ("model-0", "model-1"):
+            cluster.pod(name, owner["spec"]["template"], owner)["spec"]["schedulerName"] = "hami-scheduler"
     opted_out["spec"]["template"]["metadata"]["labels"]["stowplan.io/route"] = "false"
-    assert "webhook" not in apply(tmp_path, with_model(), [*manifests("routed", PLACEBO), opted_out], GATE)
+    assert "webhook" not in apply(tmp_path, cluster, [*manifests("routed", PLACEBO), opted_out], GATE)
 
 
 @pytest.mark.parametrize("is_deleted", [False, True])
@@ -194,3 +237,6 @@ def test_a_newly_ignored_resource_is_a_dropped_filter(tmp_path, limits, verdict)
     text = apply(tmp_path, cluster, [configuration_of([ignoring])])
     assert text.startswith(verdict)
     assert f"NodeResourcesFit for {GPU}" in text
+    inputs = "--snapshot", tmp_path / "cluster.json", "--no-prometheus", "--results", tmp_path / "drill", "-j1"
+    drill = invoke("drill", "node", "--node", cluster.nodes[2], *inputs, "--no-report", "-f", tmp_path / "new.yaml")
+    assert drill.stdout.startswith(verdict)

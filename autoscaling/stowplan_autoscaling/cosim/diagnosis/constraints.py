@@ -271,7 +271,10 @@ class _Inquiry:
         nearest = max(places, key=lambda place: min(shares(place).values(), default=1.0))
         if not (lacking := shares(nearest)):
             return Shortfall("max-pods", said=str(nearest.info.allocatable.allowed_pod_number))
-        resource = min(lacking, key=lambda name: (nearest.info.allocatable.get(name) > 0, lacking[name]))
+        offered = {name for name in lacking if any(place.info.allocatable.get(name) for place in self._places)}
+        resource = min(
+            lacking, key=lambda name: (nearest.info.allocatable.get(name) > 0, name in offered, lacking[name])
+        )
         asked = self._asked.get(resource)
         found = Shortfall("no-resource", resource=resource, asked=format_quantity(resource, asked))
         if suspect is _Suspect.DEVICE:

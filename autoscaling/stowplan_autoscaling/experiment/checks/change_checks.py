@@ -5,6 +5,8 @@ from __future__ import annotations
 from collections.abc import Callable, Collection, Sequence
 from typing import TYPE_CHECKING, Literal
 
+from stowplan_autoscaling.spec.option_terms import terms_of
+
 from .checked import Checked
 from .filters import check_filters
 from .migration import check_migration
@@ -34,7 +36,8 @@ def check_change(
         "migration": lambda: check_migration(before, after),
         "schedulers": lambda: check_other_schedulers(before, after),
     }
-    results = [check() for name, check in checks.items() if name not in skip]
+    with terms_of(before.simulation):
+        results = [check() for name, check in checks.items() if name not in skip]
     return Checked(
         harms=tuple(harm for result in results for harm in result.harms),
         side_effects=tuple(effect for result in results for effect in result.side_effects),

@@ -76,11 +76,25 @@ def check_other_schedulers(before: LoadedSimulation, after: LoadedSimulation) ->
             name in frozen and (is_named or frozen[name].reason == EXTENDER)
         ):
             unplaceable.append(name)
+    unplaceable += sorted(_with_new_devices(before, after, chosen) - {*unplaceable, *frozen})
     if unplaceable:
-        reason = f"a scheduler or an extender that is not simulated would gain or lose {some_of(unplaceable, 1)}"
+        reason = f"pods of {some_of(unplaceable, 1)} may need a scheduler or an extender that is not simulated"
         remedy = _to_leave_out(unplaceable, before, after) if rerouted.issuperset(unplaceable) else _TRY_IT
         gaps.append(_gap(reason, remedy, unplaceable))
     return Checked(side_effects=side_effects, gaps=gaps)
+
+
+def _with_new_devices(before: LoadedSimulation, after: LoadedSimulation, chosen: Mapping[str, Manifest]) -> set[str]:
+    """Return the workloads that newly ask for a resource for which a webhook may choose another scheduler."""
+    watched = {name for pod in chosen.values() for name in extended_resources(pod.value)}
+    watched.update(name for extenders in after.uncalled_extenders.values() for managed in extenders for name in managed)
+    today = {manifest.described: template_of(manifest) for manifest in before.written}
+    return {
+        manifest.described
+        for manifest in after.written
+        if manifest.kind != "DaemonSet" and scheduler_name(template := template_of(manifest)) == DEFAULT_SCHEDULER_NAME
+        if watched & (extended_resources(template) - extended_resources(today.get(manifest.described, {})))
+    }
 
 
 def _gap(reason: str, remedy: str, workloads: list[str]) -> Gap:

@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from collections import Counter
-from collections.abc import Iterator
+from collections.abc import Callable, Iterator
 from contextlib import suppress
 from typing import TYPE_CHECKING, Final
 
@@ -12,9 +12,11 @@ from msgspec.structs import replace
 from stowplan_autoscaling.cosim.rehearsals.caps import can_add, with_wider_caps, without_caps
 from stowplan_autoscaling.cosim.rehearsals.next_release import CongestedError
 from stowplan_autoscaling.cosim.rehearsals.rebuilt import RebuiltCluster, Shortfall
+from stowplan_autoscaling.cosim.rehearsals.releases import ReleasedCluster, StalledError, StoppedError
 from stowplan_autoscaling.cosim.rehearsals.stripping import Stripped, stripped
 from stowplan_autoscaling.diff.exercised import chooses_other_nodes, edited_pools, is_exercised
 from stowplan_autoscaling.diff.restarts import outdated_nodes
+from stowplan_autoscaling.diff.scheduling import scheduling_change
 from stowplan_autoscaling.experiment.amounts import counted
 from stowplan_autoscaling.inputs.keys import REPLICATED
 from stowplan_autoscaling.loading.admission.applying import CHANGED
@@ -164,7 +166,9 @@ def rebuilt_findings(before: Releases, after: Releases, changes: Changes) -> Rol
     return rollouts._replace(hanging=harms, rebuilt=comparison, slowed=slowed, gaps=gaps)
 
 
-def rebuilt_misplacements(before: LoadedSimulation, after: LoadedSimulation, changes: Changes) -> list[Misplacement]:
+def rebuilt_misplacements(
+    before: LoadedSimulation, after: LoadedSimulation, changes: Changes, stop: Callable[[], bool]
+) -> list[Misplacement]:
     """Return the bindings that a dropped filter refuses when all pods of a real cluster are placed again."""
     if after.dropped_filters is None or before.spec.recording is None:
         return []
@@ -172,7 +176,14 @@ def rebuilt_misplacements(before: LoadedSimulation, after: LoadedSimulation, cha
         side = _Side(Releases(after, {}), stripped(after, edited_pools(before, after), before), changes)
     except CongestedError:
         return []
-    return list(side.cluster.misplacements)
+    misplacements = list(side.cluster.misplacements)
+    if not misplacements and (change := scheduling_change(before, after)):
+        # Most pods have returned to their nodes, and only a release asks the profile where they go.
+        released = ReleasedCluster(change.sides()[1], side.releases.usual, 0, stop)
+        with suppress(StalledError, StoppedError):
+            released.release_all(0, lambda _: None, released.settled().pending)
+        misplacements += released.misplacements
+    return misplacements
 
 
 def _from_nothing(

@@ -6,7 +6,6 @@ from collections import Counter, defaultdict
 from collections.abc import Collection
 from typing import TYPE_CHECKING, Final
 
-from stowplan_autoscaling.inputs.frozen import EXTENDER
 from stowplan_autoscaling.loading.owners import Owners
 from stowplan_autoscaling.loading.workloads.pool_use import pod_of
 from stowplan_autoscaling.results.notes import AnswerKind, Note, place_of
@@ -44,11 +43,7 @@ def minor_gaps(baseline: LoadedSimulation, changes: Collection[Changes] = ()) ->
 
 def minor_frozen(loaded: LoadedSimulation) -> list[Note]:
     """Return the note about the frozen workloads, if they are a minor part of the cluster."""
-    frozen = loaded.frozen.workloads if loaded.frozen else ()
-    # The run has taken an extender's resources from its pods, which may have all of them.
-    if any(found.reason == EXTENDER for found in frozen):
-        return []
-    if frozen and _Pods(loaded).are_minor([found.workload for found in frozen]):
+    if loaded.frozen and _Pods(loaded).are_minor([found.workload for found in loaded.frozen.workloads]):
         return [note for note in loaded.notes if note.code == "frozen"]
     return []
 

@@ -12,7 +12,9 @@ from stowplan_autoscaling.diff.headroom import without_unused_headroom
 from stowplan_autoscaling.experiment.judging.case import longest_accepted_wait
 from stowplan_autoscaling.experiment.judging.outcomes import FOOTPRINT, HARMS
 from stowplan_autoscaling.experiment.measures.workload_metrics import member_names
+from stowplan_autoscaling.loading.owners import target_of
 from stowplan_autoscaling.loading.queue_workers import accepted_waits, safe_wait
+from stowplan_autoscaling.loading.typed import OWN_READERS
 from stowplan_autoscaling.results.levels import rounded
 from stowplan_autoscaling.spec.gaps import applies, new_gap
 from stowplan_autoscaling.spec.measures import BACKLOG, LOSS_RISKS, MESSAGE_WAIT, PER_WORKLOAD, family_of, measure_of
@@ -108,6 +110,10 @@ class UnknownEffects:
         return {*self._of_cluster, *(f"{family}.{member}" for family in families for member in members)}
 
     def _replayed(self, change: Changes) -> Iterator[str]:
+        # A run leaves out the autoscaler of a workload whose pods it cannot place.
+        if unplaceable := {name for gap in self._plan.first.scheduler_gaps for name in gap.workloads}:
+            scalers = (manifest for manifest in self._plan.first.written if manifest.kind in OWN_READERS)
+            yield from unplaceable.intersection(change.workloads, map(target_of, scalers))
         for gap in self._plan.first.gaps:
             if gap.code == "effect-replayed":
                 yield from (name for name in gap.workloads if applies(gap, {name: change.affected.get(name, ())}))

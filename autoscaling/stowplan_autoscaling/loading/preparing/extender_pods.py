@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Collection, Mapping, Sequence
 from typing import Any
 
-from stowplan_autoscaling.loading.owners import Owners, at, entries, put
+from stowplan_autoscaling.loading.owners import Owners, at, entries
 
 _CONTAINERS = ("containers", "initContainers")
 _AMOUNTS = ("requests", "limits")
@@ -43,19 +43,3 @@ class ExtenderResources:
     def missing(self, template: Mapping[str, Any]) -> set[str]:
         """Return the resources of a pod that neither a node nor an extender is known to have."""
         return extended_resources(template) - self._listed - self.names
-
-    def removed_from(self, template: dict[str, Any]) -> dict[str, Any]:
-        """Return a pod or a pod template without them, so that it keeps its room on a node."""
-        if not self.names or self.names.isdisjoint(extended_resources(template)):
-            return template
-        for field in _CONTAINERS:
-            if containers := entries(template["spec"], field):
-                template = put(template, ("spec", field), list(map(self._without, containers)))
-        return template
-
-    def _without(self, container: dict[str, Any]) -> dict[str, Any]:
-        for part in _AMOUNTS:
-            if amounts := at(container, "resources", part):
-                kept = {name: amount for name, amount in amounts.items() if name not in self.names}
-                container = put(container, ("resources", part), kept)
-        return container

@@ -6,9 +6,9 @@
 | a CronJob whose schedule cannot be read | left out |
 | pods whose controller is not simulated | marked `KEPT`: `cosim.kept_pods` replaces one that is evicted |
 | a running Job without an owner or a run time | marked `KEPT`: its pods never finish |
-| pods of another scheduler, or of an extender | a profile places their replacements, without the extender's resources |
+| pods of another scheduler | the default profile places their replacements |
 | pods of Kubernetes' own gangs | a profile places their replacements one by one |
-| pods on Fargate | a change of their workload starts and stops no pod |
+| pods on Fargate, or of an extender | a change of their workload starts and stops no pod |
 | pods with claims, without their device objects | they keep their node, or at least its instance type |
 """
 
@@ -128,17 +128,20 @@ class Freezer:
                 self._note(name, reasons.NO_CONTROLLER, "not in the snapshot")
         self._check_controllers()
         for name, frozen in self._frozen.items():
-            if frozen.reason == reasons.FARGATE:
+            if frozen.reason in {reasons.FARGATE, reasons.EXTENDER}:
                 self._hold(name)
 
     def _hold(self, name: str) -> None:
-        """Keep the dumped pods of a workload. New ones would stay Pending, as no run launches Fargate's nodes."""
+        """Keep the dumped pods of a workload. New ones would stay Pending without Fargate's nodes or an extender."""
         live, wanted = self._live.objects.get(name), self._owners.objects.get(name)
         if live is None or wanted is None or live == wanted:
             return
         if live.kind == "Deployment":
             # The new template stays, because it may hold the settings of a node autoscaler.
             live = changed(changed(live, ("spec", "template"), template_of(wanted)), ("spec", "paused"), True)
+        elif live.kind == "StatefulSet":
+            live = changed(live, ("spec", "template"), template_of(wanted))
+            live = changed(live, ("spec", "updateStrategy"), {"type": "OnDelete"})
         self._owners.objects[name] = live
 
     def _note(self, workload: str, reason: str, detail: str, about: str = "", advice: str = "") -> None:
@@ -333,7 +336,6 @@ class Freezer:
             return manifest
         if scheduler_name(template) in absent_schedulers:
             template = put(template, ("spec", "schedulerName"), DEFAULT_SCHEDULER_NAME)
-        template = self._of_extenders.removed_from(template)
         if not manifest.dumped:
             return manifest if template is given else with_template(manifest, template)
         if self._devices.problem_of(manifest.namespace, claims_in(template)):

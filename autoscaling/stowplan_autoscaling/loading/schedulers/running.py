@@ -72,14 +72,19 @@ def running_schedulers(objects: Sequence[Document], third_party: Mapping[str, Pl
         routes = msgspec.json.decode(data.get(config_maps.PROFILE_NAMES) or "{}", type=dict[str, str])
         versions = msgspec.json.decode(data.get(config_maps.WORKER_VERSIONS) or "{}", type=dict[str, _Version])
         running.paused = msgspec.json.decode(data.get(config_maps.PAUSED_SCHEDULERS) or "[]", type=list[str])
-        for profile in profiles:
-            _checked(with_default_profile(profile), third_party)
-    except (ConfigurationError, msgspec.DecodeError) as error:
+    except msgspec.DecodeError as error:
         running.warnings.append(f"the snapshot's SchedulerProfiles are left out: {error}")
         return running
     # Snapshots list a bare default-scheduler whether or not anything is known about it.
     named = profiles_by_name({"profiles": profiles})
-    running.worker_profiles = {name: profile for name, profile in named.items() if profile != STOCK_PROFILE}
+    for name, profile in named.items():
+        try:
+            if profile != STOCK_PROFILE:
+                _checked(with_default_profile(profile), third_party)
+                running.worker_profiles[name] = profile
+        except ConfigurationError as error:
+            running.warnings.append(f"the snapshot's profile {name} is left out: {error}")
+            versions.pop(name, None)
     running.worker_versions = versions
     # Older snapshots lack the names. A SchedulerProfile is usually named after its schedulerName.
     running.routes = routes or {name: name for name in running.worker_profiles}

@@ -118,7 +118,7 @@ class SchedulerChange:
                 *self._gaps,
                 *self._orphans(unserved, cluster),
                 *self._unsimulated_fields(cluster),
-                *self._removed_extenders(running),
+                *self._removed_extenders(running, profiles),
             ],
         )
 
@@ -201,11 +201,13 @@ class SchedulerChange:
                 reason = f"no Active profile serves {name}, so new pods of {some_of(users)} would stay Pending"
                 yield new_gap("deletion-not-simulated", reason, remedy="remove that schedulerName from them first")
 
-    def _removed_extenders(self, running: RunningSchedulers) -> Iterator[Gap]:
-        """Yield a gap for each SchedulerProfile that has extenders today. Its new version has none."""
-        for name in sorted(self._profiles.keys() & running.worker_profiles.keys()):
-            if running.extenders.get(name):
-                yield not_simulated_gap("field-not-simulated", [f"the profile {name}: spec.extenders"])
+    def _removed_extenders(self, running: RunningSchedulers, profiles: Collection[str]) -> Iterator[Gap]:
+        """Yield a gap for each changed profile that has extenders today, since its new version has none."""
+        in_base = {name for document in self._old if document.extenders for name in document.profiles}
+        for name in sorted(profiles):
+            if name in in_base or running.extenders.get(name):
+                reason = f"the change removes the extenders of {name}, and no run shows what its pods do without them"
+                yield new_gap("field-not-simulated", reason, remedy="try it on a test cluster")
 
     def _unsimulated_fields(self, cluster: Sequence[Object]) -> Iterator[Gap]:
         for pair in self._pairs:
