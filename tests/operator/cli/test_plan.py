@@ -209,6 +209,13 @@ def test_a_gang_profile_runs_beside_the_other_profiles_of_a_snapshot(tmp_path):
     simulation = yaml.safe_load((tmp_path / "out/simulation.yaml").read_text())
     simulation["spec"]["schedulerProfiles"] = {"configuration": configuration_of([{}])}
     (tmp_path / "out/own.yaml").write_text(yaml.safe_dump(simulation))
+    profiles = load_simulation("out/own.yaml").profiles
+    assert {name: profile.points["queueSort"] for name, profile in profiles.items()} == {
+        "default-scheduler": ("Coscheduling",),
+        "gangs": ("Coscheduling",),
+    }
+    simulation["spec"]["schedulerProfiles"] = {"configuration": configuration_of([gangs(30) | {"schedulerName": "b"}])}
+    (tmp_path / "out/own.yaml").write_text(yaml.safe_dump(simulation))
     assert any("sort the queue differently" in text for text in load_simulation("out/own.yaml").warnings)
 
 

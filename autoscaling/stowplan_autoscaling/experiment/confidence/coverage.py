@@ -11,7 +11,6 @@ from msgspec.structs import replace
 from stowplan_autoscaling.diff.effects import Changes, changes_between
 from stowplan_autoscaling.diff.headroom import without_unused_headroom
 from stowplan_autoscaling.diff.memory_metrics import off_memory
-from stowplan_autoscaling.diff.scheduling import newly_routed
 from stowplan_autoscaling.diff.unread_kinds import unread_gaps
 from stowplan_autoscaling.experiment.amounts import percent
 from stowplan_autoscaling.inputs.frozen import OF_SCHEDULERS
@@ -229,6 +228,8 @@ def _evicted_from_other_schedulers(
     today: LoadedSimulation, loaded: LoadedSimulation, before: Runs, after: Runs
 ) -> Iterator[Gap]:
     """Yield a gap if a change evicts more pods that a run cannot place than any seed of the baseline does."""
+    # A review that ends at the diff must not load the node autoscalers.
+    from stowplan_autoscaling.diff.scheduling import newly_routed
 
     def evictions(runs: Runs, name: str) -> list[int]:
         return [run[name].evictions if name in run else 0 for run in runs] or [0]
