@@ -11,7 +11,7 @@ from stowplan_autoscaling.experiment.today.corroboration import (
     unexplained,
     with_cause,
     with_possibilities,
-    with_recorded_outage,
+    with_recorded_outages,
     with_recorded_time,
     with_throttling,
 )
@@ -20,6 +20,7 @@ from stowplan_autoscaling.experiment.wording.finding_order import cluster_findin
 from stowplan_autoscaling.loading.load import load_simulation
 from stowplan_autoscaling.results.findings import finding, sentence
 from stowplan_autoscaling.results.report import FindingCost
+from stowplan_autoscaling.results.survey import PastIncident, PastOutage
 from support.pooled_scenes import pooled
 
 WEB = "Deployment shop/web"
@@ -166,11 +167,29 @@ def test_a_wait_yields_only_to_the_cause_that_the_replay_had_at_that_time():
     assert with_recorded_time(at_limit, [PAST_WAIT]) == at_limit
 
 
+def beside_history(first, *outages):
+    """Return the replay's outage, and what it leaves unexplained of recorded ones, each a begin and a length."""
+    own = tuple(PastOutage(begin=begin, seconds=length, at=f"second {begin}") for begin, length in outages)
+    total = sum(length for _, length in outages)
+    past = [stored("recorded-outages", seconds=total, outages=len(own), at=own[0].at)]
+    incidents = [PastIncident(workload=WEB, kind="outage", seconds=total, at=own[0].at, outages=own)]
+    of_runs, past = with_recorded_outages([outage("spot-interruption", first=first)], past, incidents, start=0)
+    (found,) = with_possibilities(of_runs, past)
+    found = with_recorded_time(found, past)
+    return found, unexplained(past, [found])
+
+
 @pytest.mark.parametrize(("first", "real", "is_cause"), [(600, 50, True), (1200, 50, False), (600, 400, False)])
 def test_the_replay_explains_a_recorded_outage_only_of_the_same_time_and_a_like_length(first, real, is_cause):
-    past = [stored("recorded-outages", seconds=real, outages=1, at="10:00", first_begin=660, longest_begin=660)]
-    loaded = SimpleNamespace(spec=SimpleNamespace(start=0))
-    (found,) = with_possibilities([with_recorded_outage(outage("spot-interruption", first=first), past, loaded)], past)
+    found, rest = beside_history(first, (660, real))
     assert is_urgent(found) == is_cause
-    assert unexplained(past, [found]) == ([] if is_cause else past)
+    assert len(rest) == (0 if is_cause else 1)
     assert (f"had no ready pod for {real} s" in found.title) == is_cause
+
+
+def test_the_cause_of_one_recorded_outage_is_not_given_to_the_others():
+    found, (rest,) = beside_history(600, (60, 420), (660, 50), (2700, 60))
+    assert found.title.endswith("had no ready pod for 50 s (1 outage)")
+    assert found.evidence["recorded_at"] == "second 660"
+    assert rest.title.endswith("had no ready pod for 8 min (2 outages)")
+    assert rest.evidence["at"] == "second 60"

@@ -26,6 +26,7 @@ from stowplan_autoscaling.results.survey import INCIDENTS_FILE, PastIncident
 from stowplan_autoscaling.spec.measures import MEASURES, need_measure, split_metric
 from stowplan_autoscaling.text.markdown import markdown
 from stowplan_operator.cli.output.answer import print_answer
+from support.pooled_scenes import pooled
 from support.simulations import write
 
 WEB, API = "Deployment shop/web", "Deployment shop/api"
@@ -154,6 +155,29 @@ def test_a_recorded_wait_is_stated_unless_a_finding_has_it(report):
     told = Finding(code="recorded-waits", objects=(WEB,), text="", seeds=())
     assert recorded_wait_sentence(report, [told]).endswith("ci/build waited 2.5 min for a node, from 10:14 UTC.")
     assert recorded_wait_sentence(replace(report, incidents=()), []) == ""
+
+
+def test_a_wait_without_evidence_of_a_missing_node_is_one_to_be_scheduled(report):
+    queued = replace(incident("Job ci/build", "job-wait"), lacked_node=False)
+    alone, second = (
+        recorded_wait_sentence(replace(report, incidents=(*own, queued)), []) for own in ([], [incident(WEB)])
+    )
+    assert "ci/build waited 4 min to be scheduled, from" in alone
+    assert second.endswith("for a node, and those of ci/build 4 min to be scheduled.")
+
+
+@pytest.mark.parametrize(("size", "is_told"), [(None, False), ((2, 2), False), ((2, 9), True)])
+def test_launches_are_a_likely_reason_only_in_a_pool_that_can_grow(report, tmp_path, size, is_told):
+    document = scene(deployment())
+    if size:
+        document = pooled(deployment(), engine="clusterAutoscaler", pool={"min": size[0], "max": size[1]})
+    loaded = load_simulation(write(tmp_path, document))
+    stored = tmp_path / INCIDENTS_FILE
+    stored.parent.mkdir(exist_ok=True)
+    stored.write_bytes(msgspec.json.encode([incident(WEB)]))
+    missed = tuple(missed_incidents(loaded, [], report.duration))
+    backtest = Backtest(start="", duration=600, totals=(), workloads=(), curves=(), missed_incidents=missed)
+    assert ("slow launches" in shown(replace(report, backtest=backtest))) == is_told
 
 
 @pytest.mark.parametrize(("workload", "is_told"), [(WEB, True), (API, False)])

@@ -273,4 +273,5 @@ def test_the_time_since_the_creation_of_a_pods_node_is_not_blamed_on_a_queue(tmp
     loaded = story.plan(tmp_path).first
     played(loaded, tmp_path)
     assert cause in wait_gap(backtest_of(loaded, [str(tmp_path / "run")]).missed_waits).remedy
-    assert [(found.kind, found.seconds) for found in read_incidents(loaded.source)] == [("job-wait", 720)]
+    (wait,) = read_incidents(loaded.source)
+    assert (wait.kind, wait.seconds, wait.lacked_node) == ("job-wait", 720, cause != "Kueue")

@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 from collections.abc import Iterator, Sequence
-from math import inf
 from typing import TYPE_CHECKING, Final
 
 from msgspec.structs import replace
@@ -16,6 +15,7 @@ from stowplan_autoscaling.results.findings.causes.traits import Trait
 from stowplan_autoscaling.results.findings.edits import Fixes
 from stowplan_autoscaling.results.findings.symptom_code import SYMPTOM
 from stowplan_autoscaling.results.findings.wording import all_codes, has_trait, reason_has
+from stowplan_autoscaling.results.survey import PastIncident, PastOutage
 
 from .merging import fault_of, is_urgent, restated
 
@@ -28,20 +28,43 @@ _THROTTLING_PER_HOLD: Final = 4
 """A slow scale-up explains throttling that lasts up to this many times as long, since its pods still have to start."""
 
 
-def with_recorded_outage(found: Finding, past: Sequence[report.Finding], loaded: LoadedSimulation) -> Finding:
-    """Return a replay's outage with the real figures, if the history has an outage of that time and a like length."""
+def with_recorded_outages(
+    of_runs: Sequence[Finding], past: Sequence[report.Finding], incidents: Sequence[PastIncident], start: float
+) -> tuple[list[Finding], list[report.Finding]]:
+    """Give each outage of a replay the figures of the recorded one that it matches, and leave the others in `past`.
+
+    `start` is the Unix time at which the replay begins.
+    """
+    unmatched = {incident.workload: list(incident.outages) for incident in incidents if incident.outages}
+    findings = []
+    for found in of_runs:
+        outages = unmatched.get(found.objects[0], []) if found.objects else []
+        real = next((outage for outage in outages if _is_same_outage(found, outage, start)), None)
+        if real is None:
+            findings.append(found)
+            continue
+        outages.remove(real)
+        cost = replace(found.cost, outage_seconds=real.seconds, unserved=0.0)
+        figures: dict[str, int | float | str] = {"seconds": real.seconds, "outages": 1, "recorded_at": real.at}
+        findings.append(restated(replace(found, cost=cost), found.evidence | figures))
+    return findings, [_with_only(ended, unmatched.get(ended.objects[0], [])) for ended in past]
+
+
+def _is_same_outage(found: Finding, real: PastOutage, start: float) -> bool:
+    """Return whether a finding is an outage of the replay, at the time of a recorded one and of a like length."""
     if found.code != "no-ready-pod" or found.lasted is not None or found.down_workload:
-        return found
-    begin = loaded.spec.start / SECOND + float(found.evidence["first"])
-    for ended in past:
-        if ended.code == "recorded-outages" and ended.objects == found.objects:
-            real = ended.evidence
-            shifts = [abs(float(real[name]) - begin) for name in ("first_begin", "longest_begin") if name in real]
-            if min(shifts, default=inf) <= _SAME_TIME and found.cost.outage_seconds >= float(real["seconds"]) / 2:
-                figures = {"seconds": real["seconds"], "outages": real["outages"], "recorded_at": real["at"]}
-                cost = replace(found.cost, outage_seconds=float(real["seconds"]), unserved=0.0)
-                return restated(replace(found, cost=cost), found.evidence | figures)
-    return found
+        return False
+    shift = abs(start + float(found.evidence["first"]) - real.begin)
+    return shift <= _SAME_TIME and found.cost.outage_seconds >= real.seconds / 2
+
+
+def _with_only(ended: report.Finding, outages: Sequence[PastOutage]) -> report.Finding:
+    """Return a finding of recorded outages with only these, if they are some but not all of its own."""
+    if ended.code != "recorded-outages" or not 0 < len(outages) < int(ended.evidence["outages"]):
+        return ended
+    longest = max(outages, key=lambda outage: outage.seconds)
+    total = sum(outage.seconds for outage in outages)
+    return restated(ended, {"outages": len(outages), "seconds": total, "at": longest.at, "is_unmatched": 1})
 
 
 def with_possibilities(of_runs: Sequence[Finding], read: Sequence[report.Finding]) -> Iterator[Finding]:
@@ -125,6 +148,9 @@ def _explains(found: Finding, ended: report.Finding) -> bool:
     if not _is_about(found, ended):
         return False
     if ended.code == "recorded-outages":
+        if "is_unmatched" in ended.evidence and "recorded_at" in found.evidence:
+            # That finding is the cause of another outage of the workload.
+            return False
         is_outage = bool(found.down_workload or found.cost.outage_seconds)
         return is_outage or fault_of(found) in {faults.CRASHES, faults.EVICTED}
     if "reason" in ended.evidence and ended.evidence["reason"] == found.evidence.get("reason"):

@@ -8,6 +8,7 @@ from typing import TYPE_CHECKING, Final
 from msgspec.structs import asdict
 
 from stowplan_autoscaling.experiment.comparison import Finding
+from stowplan_autoscaling.kernel import SECOND
 from stowplan_autoscaling.results.findings import rank, sentence
 from stowplan_autoscaling.results.findings.causes.traits import Trait
 from stowplan_autoscaling.results.findings.edits import Fixes
@@ -15,13 +16,13 @@ from stowplan_autoscaling.results.findings.symptom_code import SYMPTOM
 from stowplan_autoscaling.results.findings.wording import as_predicted, has_trait, reason_has
 from stowplan_autoscaling.results.quotes import read_messages
 from stowplan_autoscaling.results.report import FindingCost
-from stowplan_autoscaling.results.survey import read_past, read_started, read_survey, read_symptoms
+from stowplan_autoscaling.results.survey import read_incidents, read_past, read_started, read_survey, read_symptoms
 
 from .corroboration import (
     unexplained,
     with_cause,
     with_possibilities,
-    with_recorded_outage,
+    with_recorded_outages,
     with_recorded_time,
     with_throttling,
 )
@@ -64,7 +65,8 @@ def findings_of_today(of_runs: Sequence[Finding], plan: Plan, runs: Mapping[int,
         past = [with_cause(ended, first_run.explanations, plan.first) for ended in read_past(plan.whole.source)]
         of_runs = [with_throttling(found, plan.first) for found in of_runs]
         if plan.first.recording is not None:
-            of_runs = [with_recorded_outage(found, past, plan.first) for found in of_runs]
+            incidents = read_incidents(plan.whole.source)
+            of_runs, past = with_recorded_outages(of_runs, past, incidents, plan.first.spec.start / SECOND)
             of_runs = list(with_possibilities(of_runs, [*symptoms, *past]))
         of_runs = [with_recorded_time(found, past) for found in of_runs]
         of_runs = [*of_runs, *(_stated(found, plan) for found in unexplained(past, of_runs))]

@@ -23,10 +23,12 @@ def recorded_wait_sentence(report: ComparisonReport, findings: Collection[Findin
     if not waits:
         return ""
     longest, *others = waits
-    text = f"In the history, new pods of {_name(longest)} waited {seconds(longest.seconds)} for a node"
+    text = f"In the history, new pods of {_name(longest)} waited {seconds(longest.seconds)} {_awaited(longest)}"
     if not others:
         return f"{text}, from {longest.at}."
-    text += f", and those of {_name(others[0])} {seconds(others[0].seconds)}."
+    second = others[0]
+    text += f", and those of {_name(second)} {seconds(second.seconds)}"
+    text += "." if second.lacked_node == longest.lacked_node else f" {_awaited(second)}."
     return f"{text} Those of {counted(len(others) - 1, 'more workload')} waited too." if others[1:] else text
 
 
@@ -51,8 +53,12 @@ def missed_incident_sentences(report: ComparisonReport, subjects: Sequence[Subje
         text = f"In the history, pods of {name} waited {seconds(first.seconds)} for a node. The replay lacks that wait"
     if len(missed) > 1:
         text += f", and {counted(len(missed) - 1, 'other incident')}"
-    reason = " Failed or slow launches are a likely reason." if first.kind == "wait" else ""
+    reason = " Failed or slow launches are a likely reason." if first.may_be_launch else ""
     return f"{text}.{reason}"
+
+
+def _awaited(wait: PastIncident) -> str:
+    return "for a node" if wait.lacked_node else "to be scheduled"
 
 
 def _name(incident: PastIncident) -> str:
