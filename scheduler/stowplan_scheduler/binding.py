@@ -102,7 +102,7 @@ class Bindings(FailureHandler):
         refused = self._permit(binding, now)
         if refused is not None:
             self._give_back(binding, now)
-            self._fail(pod, profile, refusal(refused, "Permit"), now)
+            self._fail(pod, profile, scheduler.gangs.permit_failure(refused), now)
             return
         if binding.waits:
             self.waiting[assumed.uid] = binding
@@ -174,7 +174,7 @@ class Bindings(FailureHandler):
             return False
         binding, status = self.waiting[uid], Status(Code.UNSCHEDULABLE, (reason,), plugin)
         self._waited(binding, status.code, now)
-        self._binding_failed(binding, refusal(status, "Permit"), now, wakes)
+        self._binding_failed(binding, self._s.gangs.permit_failure(status), now, wakes)
         return True
 
     def requeue_victim(self, victim: Pod, now: int) -> bool:

@@ -9,6 +9,7 @@ from collections import Counter
 from dataclasses import dataclass, field
 from typing import TYPE_CHECKING
 
+from .gang_claims import lacking_claim
 from .gang_places import MemberKind, Room, room_for
 
 if TYPE_CHECKING:
@@ -49,6 +50,8 @@ class Evictions:
         """Return why the gang may not evict, or an empty string."""
         if self.in_this_round:
             return ""
+        if reason := lacking_claim(scheduler, gang, minimum):
+            return reason
         room = room_for(scheduler, gang, self.overdue)
         placeable = sum(min(count, room.places[kind]) for kind, count in Counter(gang.kinds.values()).items())
         if gang.bound + placeable < minimum:

@@ -46,7 +46,7 @@ class GangPreemption:
 
     def refusal(self, pod: PodInfo) -> str:
         """Return why a pod's gang may not evict, or an empty string."""
-        if (found := self._incomplete_gang(pod)) is None:
+        if (found := self.incomplete_gang(pod)) is None:
             return ""
         gang, _ = found
         if gang.backing_off:
@@ -55,7 +55,7 @@ class GangPreemption:
 
     def started(self, pod: PodInfo, victims: Sequence[PodInfo], now: int) -> None:
         """Have the round of a pod's gang wait for the pod's victims. Those that only hold a node need not stop."""
-        if (found := self._incomplete_gang(pod)) is None:
+        if (found := self.incomplete_gang(pod)) is None:
             return
         gang, plugin = found
         attempts, evictions = self._s.attempts, gang.evictions
@@ -74,7 +74,7 @@ class GangPreemption:
         self._s.queue.has_new_deadline = True
         self.prolong_waits(gang)
 
-    def _incomplete_gang(self, pod: PodInfo) -> tuple[Gang, GangPlugin] | None:
+    def incomplete_gang(self, pod: PodInfo) -> tuple[Gang, GangPlugin] | None:
         """Return the gang and the plugin for which a pod would wait in Permit."""
         gang, profile = self._gangs.of(pod.pod), self._s.profiles.get(pod.pod.spec.scheduler_name)
         if gang is None or profile is None or pod.uid not in gang.kinds:
