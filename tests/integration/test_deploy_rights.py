@@ -243,9 +243,11 @@ def test_an_operator_uses_every_right_of_its_roles_and_asks_for_no_other(
     used = audit.used(OPERATOR_ACCOUNT)
     assert uncovered(granted, used) == set()
     applied = {(OWN_NAMESPACE, *kind, "create", "") for kind in APPLIED}
-    assert unused(granted, used) == applied
+    # The PodGroups of scheduling.k8s.io are not served here, so pools only try to list them.
+    assert {grant for grant in unused(granted, used) if grant[1:4] != NATIVE_WATCH} == applied
 
 
+NATIVE_WATCH = ("scheduling.k8s.io", "podgroups", "watch")
 APPLIED = {("", "configmaps"), ("apps", "deployments"), ("policy", "poddisruptionbudgets")}
 """Made by applying them, which the audit log calls a patch."""
 

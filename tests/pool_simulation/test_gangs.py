@@ -89,3 +89,26 @@ def test_a_pool_says_that_pods_with_claims_get_no_node(selector, is_told):
     world.workload("model", 1, nodeSelector=selector, resourceClaims=[{"name": "gpu", "resourceClaimName": "gpu"}])
     assert bought(world) == 0
     assert ("ResourceClaims get no node" in world.report().note) == is_told
+
+
+@pytest.mark.parametrize(("are_groups_read", "nodes"), [(True, 0), (False, 3)])
+def test_members_get_no_node_until_their_pod_group_exists(are_groups_read, nodes):
+    world = cluster()
+    if are_groups_read:
+        world.put("PodGroup", "other", spec={"minMember": 1})
+    world.workload("train", 3, schedulerName="own", labels={LABEL: "train"})
+    assert bought(world) == nodes
+    world.put("PodGroup", "train", spec={"minMember": 3})
+    assert bought(world) == 3
+
+
+@pytest.mark.parametrize(
+    ("policy", "scheduler", "nodes"),
+    [("gang", "own", 0), ("basic", "own", 2), ("gang", "default-scheduler", 2), (None, "own", 2)],
+)
+def test_a_native_gang_that_a_worker_refuses_gets_no_node(policy, scheduler, nodes):
+    world = cluster()
+    if policy:
+        world.put("NativePodGroup", "train", spec={"schedulingPolicy": {policy: {}}})
+    world.workload("train", 2, schedulerName=scheduler, schedulingGroup={"podGroupName": "train"})
+    assert bought(world) == nodes

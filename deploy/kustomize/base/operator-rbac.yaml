@@ -132,7 +132,7 @@ rules:
 - apiGroups: [policy]
   resources: [poddisruptionbudgets]
   verbs: [list, watch]
-- apiGroups: [scheduling.x-k8s.io]
+- apiGroups: [scheduling.k8s.io, scheduling.x-k8s.io]
   resources: [podgroups]
   verbs: [list, watch]
 - apiGroups: [storage.k8s.io]

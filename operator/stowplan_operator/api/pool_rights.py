@@ -12,6 +12,7 @@ POOLS: Final[tuple[Right, ...]] = (
     *_rights(Scope.CLUSTER, "apps", "daemonsets replicasets statefulsets", "list watch"),
     *_rights(Scope.CLUSTER, "batch", "jobs", "list watch"),
     *_rights(Scope.CLUSTER, "policy", "poddisruptionbudgets", "list watch"),
+    *_rights(Scope.CLUSTER, "scheduling.k8s.io", "podgroups", "list watch"),
     *_rights(Scope.CLUSTER, "scheduling.x-k8s.io", "podgroups", "list watch"),
     *_rights(Scope.CLUSTER, "storage.k8s.io", "csidrivers csinodes csistoragecapacities", "list watch"),
     *_rights(Scope.CLUSTER, "storage.k8s.io", "storageclasses volumeattachments", "list watch"),

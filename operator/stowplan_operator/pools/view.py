@@ -54,7 +54,7 @@ KINDS: Final = (
 )
 """Without devices: a pod with a ResourceClaim fits nowhere, so it gets no new node and keeps the one that it has."""
 
-DISPENSABLE: Final = ("Service", "PodGroup")
+DISPENSABLE: Final = ("Service", "PodGroup", "NativePodGroup")
 """Only the rules of some profiles read these kinds. Older roles do not grant them, and their pools keep running."""
 
 Delta = tuple[str, Any, bool]
@@ -87,6 +87,8 @@ class ClusterView:
         self._inbox: dict[tuple[str, str], Delta] = {}
         self._node_version = 0
         self._written_version = 0
+        self.listed: set[str] = set()
+        """The kinds that have been listed. One that is not served, or that RBAC forbids, has no version."""
         self.created = 0
         """Nodes that we have created since the last `apply`."""
         self.deleted: set[str] = set()
@@ -128,6 +130,8 @@ class ClusterView:
             self._inbox[kind, _key(kind, last)] = (kind, last, change.new is None)
             if kind == "Pod" and is_unschedulable(last) and not (change.old and is_unschedulable(change.old)):
                 self._on_unschedulable()
+        if version:
+            self.listed.add(kind)
         if kind == "Node":
             self._node_version = max(self._node_version, version)
 

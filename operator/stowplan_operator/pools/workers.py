@@ -29,7 +29,9 @@ class LiveProfiles:
         """Return the profiles with the namespaces that they get pods from."""
         labels = {name: found.metadata.labels.get(PROFILE_LABEL, "") for name, found in view.namespaces.items()}
         return Profiles(
-            self.rules, {name: self.active[label] for name, label in labels.items() if label in self.active}
+            self.rules,
+            {name: self.active[label] for name, label in labels.items() if label in self.active},
+            reads_pod_groups="PodGroup" in view.listed,
         )
 
 

@@ -157,7 +157,7 @@ def test_pools_do_not_wait_for_the_kinds_that_an_older_role_forbids(monkeypatch)
         task.cancel()
 
     asyncio.run(run())
-    assert (len(kinds), made.synced, made.problems(), told) == (2, True, {}, [""])
+    assert (len(kinds), made.synced, made.problems(), told) == (3, True, {}, [""])
 
 
 class Reflected:

@@ -50,7 +50,7 @@ def waiting_gangs(observation: Observation, keys: Collection[str], now: int) -> 
 
 
 class HeldGangs:
-    """Keeps `PodProfiles.held_gangs` up to date with the gangs that have too few pods or too little room."""
+    """Keeps `PodProfiles.held_gangs` up to date with the gangs that lack their PodGroup, pods or room."""
 
     def __init__(self, observation: Observation, profiles: PodProfiles) -> None:
         self._observation = observation
@@ -75,6 +75,8 @@ class HeldGangs:
         for pool in pools:
             pool.too_large_gangs = [key for key, names in too_small.items() if pool.name in names]
         held.update(key for key, names in too_small.items() if names)
+        if profiles.profiles.reads_pod_groups:
+            held.update(key for key in keys if key not in observation.stores.of(PodGroup))
         if held != profiles.held_gangs:
             profiles.held_gangs = held
             observation.version += 1

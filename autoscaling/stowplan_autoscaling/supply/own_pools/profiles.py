@@ -16,7 +16,9 @@ from stowplan_scheduler.defaulting import DEFAULT_SCHEDULER_NAME
 from stowplan_scheduler.extender.calls import interested_in
 from stowplan_scheduler.framework.pod_info import PodInfo
 from stowplan_scheduler.gangs import PLUGIN, group_key
+from stowplan_scheduler.native_gangs import native_group_key
 from stowplan_scheduler.objects import PodGroup, controller_of
+from stowplan_scheduler.objects.pod_group import NativePodGroup
 from stowplan_scheduler.plugins.registry import IN_TREE, LATER_IN_TREE
 
 _KNOWN_PLUGINS: Final = frozenset({*IN_TREE, *LATER_IN_TREE, PLUGIN})
@@ -71,6 +73,8 @@ class Profiles:
     """The scheduler name that new pods get, by namespace."""
     frozen: Mapping[OwnerKey, str] = field(default_factory=dict)
     """The real scheduler name of each workload whose pods a simulation gives to the default scheduler."""
+    reads_pod_groups: bool = True
+    """Whether a PodGroup that the pools do not see is known to be missing."""
 
 
 class PodProfiles:
@@ -113,7 +117,12 @@ class PodProfiles:
         """Return whether no node would help a pod that a scheduler has found unschedulable."""
         name = self.scheduler_of(pod)
         is_frozen = name in self.profiles.rules and name in self.profiles.frozen.values()
-        return is_frozen or self.gang_of(pod) in self.held_gangs
+        is_refused = name in self.profiles.rules and self._is_of_native_gang(pod)
+        return is_frozen or is_refused or self.gang_of(pod) in self.held_gangs
+
+    def _is_of_native_gang(self, pod: PodInfo) -> bool:
+        group = self._observation.stores.of(NativePodGroup).get(native_group_key(pod.pod))
+        return group is not None and group.is_gang
 
     def gang_of(self, pod: PodInfo) -> str:
         """Return the key of a pod's gang, or an empty string if it has none or its profile ignores gangs."""
