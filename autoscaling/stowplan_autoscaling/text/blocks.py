@@ -98,7 +98,10 @@ class Table:
     keeps_columns: bool = False
     """To fit the terminal, names are shortened further, and no column of figures is left out."""
     width: int = 0
-    """The terminal columns that a table of figures may take, if it needs more than prose does."""
+    """The terminal columns that a table of figures may take, if it needs more than prose does.
+
+    A plain table without a width may take the whole terminal.
+    """
     bar_parts: Sequence[str] = ()
     """What the parts of its bars mean."""
     is_plain: bool = False

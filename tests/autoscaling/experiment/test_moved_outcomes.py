@@ -9,11 +9,12 @@ from msgspec.structs import replace
 
 from autoscaling.cosim.scenes import deployment, scene, steps, visits
 from stowplan_autoscaling.experiment import plan_of, report_of
-from stowplan_autoscaling.experiment.comparison import Control, Finding, MetricReport
+from stowplan_autoscaling.experiment.comparison import Control, Finding, MetricReport, Ruling, SideEffectReport
 from stowplan_autoscaling.experiment.confidence.probed_starts import shorter_delay_notes
 from stowplan_autoscaling.experiment.confidence.wait_backtest import missed_incidents
 from stowplan_autoscaling.experiment.executors.executor import Silent
 from stowplan_autoscaling.experiment.executors.runner import InProcess, Runner
+from stowplan_autoscaling.experiment.judging.candidate_outcome import candidate_outcome
 from stowplan_autoscaling.experiment.judging.moved_outcomes import FLOORS, WITHOUT_ROW
 from stowplan_autoscaling.experiment.judging.statistics import band, paired
 from stowplan_autoscaling.experiment.judging.subject import Subject
@@ -204,3 +205,31 @@ def test_a_shorter_probe_delay_may_help_if_it_hid_the_start(tmp_path, start, del
 
     notes = [found.text for found in shorter_delay_notes(loaded(150), loaded(delay))]
     assert ["up to 2.3 min sooner" in text for text in notes] == [True] * is_told
+
+
+def test_downtime_leads_the_effects_that_end(report):
+    def effect(metric, workload, after):
+        ruling = Ruling(
+            candidate="more", kind="price", text="", metric=metric, workload=workload, before=0, after=after
+        )
+        return SideEffectReport(kind="ruling", lasts=False, ruling=ruling)
+
+    subject = moving(
+        report, {"unserved.shop/web": (0, 0.02), "downtime.shop/web": (0, 51), "downtime.shop/api": (0, 102)}
+    )
+    effects = (
+        effect("unserved.shop/web", WEB, 0.02),
+        effect("downtime.shop/web", WEB, 51),
+        effect("downtime.shop/api", API, 102),
+    )
+    today, changed = subject.report.candidates
+    changed = replace(changed, outcome=replace(candidate_outcome(subject), side_effects=effects))
+    text = shown(replace(subject.report, candidates=(today, changed)))
+    assert text.index("shop/api would be down") < text.index("shop/web would be down") < text.index("would drop")
+
+
+def test_a_long_name_does_not_widen_the_table(report):
+    screen = StringIO()
+    print_answer(answer_of(moving(report, {f"downtime.shop/{'runner-' * 8}1": (450, 0)}).report), screen, {})
+    (row,) = [line for line in screen.getvalue().splitlines() if line.startswith("Downtime of")]
+    assert len(row) <= 80

@@ -61,7 +61,8 @@ def effect_blocks(report: ComparisonReport, subjects: Sequence[Subject], verdict
         return [" ".join(effect.why) if effect.clause in verdict.told else effect.text for effect in own]
 
     def passing(subject: Subject) -> list[str]:
-        lines = [effect.text for effect in side_effects(subject) if not effect.lasts]
+        effects = sorted(side_effects(subject), key=lambda effect: -effect.downtime)
+        lines = [effect.text for effect in effects if not effect.lasts]
         if _is_evaluated(subject) and has_own_nodes(subject.candidate):
             lines.append(transition_line(report, subject.candidate))
         return lines

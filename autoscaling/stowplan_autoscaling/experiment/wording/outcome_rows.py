@@ -14,6 +14,7 @@ from stowplan_autoscaling.text.blocks import Cell, Column, Table
 from stowplan_autoscaling.text.durations import seconds
 
 _PER_KIND: Final = 3
+_WIDTH: Final = 80
 _HOUR: Final = 3600
 _SECONDS_WITH_DECIMALS: Final = 10
 
@@ -45,7 +46,7 @@ def outcome_table(title: str, rows: Sequence[Row], *, is_folded: bool = False) -
     """Return a table of rows without the columns of the control and of the real cluster."""
     columns = [Column("", "name", longest=60), Column("Without", "figure"), Column("With the change", "figure")]
     cells = [[Cell(row.title), Cell(row.before), Cell(row.after)] for row in rows]
-    return Table(title, columns, cells, is_plain=True, is_folded=is_folded)
+    return Table(title, columns, cells, is_plain=True, width=_WIDTH, is_folded=is_folded)
 
 
 def alternative_outcomes(subjects: Sequence[Subject]) -> list[Table]:

@@ -11,6 +11,7 @@ from stowplan_autoscaling.experiment.judging.candidate_outcome import candidate_
 from stowplan_autoscaling.experiment.judging.side_effects import rulings_to_list
 from stowplan_autoscaling.experiment.judging.subject import Subject
 from stowplan_autoscaling.spec.errors import some_of
+from stowplan_autoscaling.spec.measures import family_of
 from stowplan_autoscaling.text.clauses import sentence
 
 from .predictions import in_words, prediction
@@ -25,6 +26,8 @@ class SideEffect(NamedTuple):
     lasts: bool = True
     why: tuple[str, ...] = ()
     workload: str = ""
+    downtime: float = 0.0
+    """The seconds for which the workload would be down, if that is the effect."""
 
     @property
     def text(self) -> str:
@@ -47,7 +50,8 @@ def open_rulings(subject: Subject) -> list[Ruling]:
 def _worded(subject: Subject, effect: SideEffectReport) -> SideEffect:
     if (ruling := effect.ruling) is not None:
         clause = prediction(subject.report, ruling, lasts=effect.lasts)
-        return SideEffect(clause, effect.lasts, ruling.why, ruling.workload)
+        downtime = ruling.after if family_of(ruling.metric) == "downtime" else None
+        return SideEffect(clause, effect.lasts, ruling.why, ruling.workload, downtime or 0.0)
     if effect.kind == "evictions":
         return _evictions(subject, effect)
     if effect.kind == "undrained-nodes":

@@ -225,7 +225,7 @@ class _Layout:
             own = [_plain(f"{cell.text} ({cell.change})" if cell.change else cell.text) for cell in cells]
             texts[place] = [_plain(column.heading), *(self._labels(column, cells) if column.kind == "bar" else own)]
         excess = sum(max(map(len, own)) + len(_PLAIN_GAP) for own in texts.values()) - len(_PLAIN_GAP)
-        excess -= self._terminal_width
+        excess -= min(table.width or self._terminal_width, self._terminal_width)
         first = texts[places[0]]
         if excess > 0 and table.columns[places[0]].kind == "name" and not self._details:
             first[1:] = shortened_apart(first[1:], max(max(map(len, first)) - excess, _SHORTEST_NAME))
