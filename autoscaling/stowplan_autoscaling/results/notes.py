@@ -9,6 +9,9 @@ from stowplan_autoscaling.spec.notes import Note as Note  # noqa: PLC0414
 
 APPLY_STEPS: Final = "migration-steps"
 """The code of a check's note whose remedy is the next step, in the place of "apply it". Stored results have it."""
+UNREPLACED_GROUP: Final = "unreplaced-group"
+EVICTS_BARE_PODS: Final = "evicts-bare-pods"
+"""The remedies of these two notes are the next step if a move to Karpenter does such harm."""
 GPU_SLOTS: Final = "gpu-slots"
 
 AnswerKind = Literal["cluster", "manifests", "change", "ranking", "tune", "drill", "status"]

@@ -393,7 +393,7 @@ GAP_CODES: Final[Mapping[str, GapCode]] = {
     ),
     "group-not-migrated": GapCode(
         "With `--migrate`, your NodePools accept no pod of any node group, or none of a group that is autoscaled today",
-        remedy="add a NodePool with that group's labels and taints to your files, and plan again",
+        remedy="add a NodePool with the group's labels and taints, or fix the size of a group that is to stay",
         part="change",
         bears_on="Always",
     ),

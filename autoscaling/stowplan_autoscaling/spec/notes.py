@@ -22,6 +22,8 @@ class Note(Struct, frozen=True, kw_only=True, rename="camel"):
     """Whether it could change the reader's decision. An answer shows the others only with --details."""
     candidates: tuple[str, ...] = ()
     """The candidates that it is about, if there are several."""
+    workloads: tuple[str, ...] = ()
+    """The workloads whose harm its remedy would mend."""
 
     @property
     def sentences(self) -> str:

@@ -5,6 +5,7 @@ from pathlib import Path
 
 import numpy as np
 import pytest
+import yaml
 
 from stowplan_autoscaling.diff.effects import Changes
 from stowplan_autoscaling.edits.setters.workloads import setters_of
@@ -13,7 +14,7 @@ from stowplan_autoscaling.experiment.confidence.backtest import backtest_of
 from stowplan_autoscaling.experiment.confidence.coverage import coverage_of
 from stowplan_autoscaling.experiment.confidence.wait_backtest import wait_gap
 from stowplan_autoscaling.experiment.executors.cell import run_cell
-from stowplan_autoscaling.fitting import History, Series, Settings, Signal, fit, write_directory
+from stowplan_autoscaling.fitting import Change, History, Series, Settings, Signal, fit, write_directory
 from stowplan_autoscaling.loading.owners import RECORDED_POD
 from stowplan_autoscaling.loading.queries.job_groups import runs_by_group
 from stowplan_autoscaling.results.survey import read_incidents
@@ -275,3 +276,21 @@ def test_the_time_since_the_creation_of_a_pods_node_is_not_blamed_on_a_queue(tmp
     assert cause in wait_gap(backtest_of(loaded, [str(tmp_path / "run")]).missed_waits).remedy
     (wait,) = read_incidents(loaded.source)
     assert (wait.kind, wait.seconds, wait.lacked_node) == ("job-wait", 720, cause != "Kueue")
+
+
+@pytest.mark.parametrize(
+    ("owner", "policy"), [({}, "WhenEmpty"), ({"owner_kind": "Job", "owner_name": "ci"}, "WhenEmptyOrUnderutilized")]
+)
+def test_a_written_pool_allows_for_the_pods_that_only_the_history_has(owner, policy):
+    story, label = Story(), "eks.amazonaws.com/nodegroup"
+    web, build = (value for value in story.cluster.objects if value["kind"] == "Node")
+    for node, group in ((web, "web"), (build, "build")):
+        node["metadata"]["labels"] |= {label: group, "node.kubernetes.io/instance-type": "m5.2xlarge"}
+    build.setdefault("spec", {})["taints"] = [{"key": "ci", "effect": "NoSchedule"}]
+    story.pod("runner-1", "node-1", 300, 300, 900, **owner)
+    history = History(start=START, end=START + LENGTH, step=30, coarse_step=90, rate_window=90, signals=story.signals)
+    files = fit(story.cluster.objects, history, Change(migrates=True), Settings())
+    pools = {pool["metadata"]["name"]: pool["spec"] for pool in yaml.safe_load_all(files["data/nodepools.yaml"])}
+    assert pools["build"]["disruption"]["consolidationPolicy"] == policy
+    assert pools["web"]["disruption"]["consolidationPolicy"] == "WhenEmptyOrUnderutilized"
+    assert pools["build"]["template"]["metadata"]["labels"][label] == "build"

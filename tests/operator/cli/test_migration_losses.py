@@ -185,8 +185,50 @@ def test_a_group_that_stays_is_a_caution_and_is_not_to_be_drained():
     assert "Keep node group db, and do not drain it" in step
 
 
-@pytest.mark.parametrize(("is_safe", "policy"), [("false", "WhenEmpty"), ("true", "WhenEmptyOrUnderutilized")])
-def test_a_group_with_pods_without_an_owner_is_not_consolidated(is_safe, policy):
+@pytest.mark.parametrize(("selector", "kept"), [({"team": "db"}, {"db"}), ({}, set())], ids=["its own", "everywhere"])
+def test_a_group_that_runs_only_a_daemon_set_stays_if_no_pool_accepts_that(selector, kept):
+    pool, node_class, _ = migrate(Path(), node_group("aws").deployment("web", 3))
+    cluster = labelled(node_group("aws", nodes=4), {"eks.amazonaws.com/nodegroup": "db", "team": "db"}, slice(3, 4))
+    cluster.stateful_set("web", [0, 1, 2])
+    for name, own, nodes in (("network", {}, cluster.nodes), ("edge", selector, cluster.nodes[3 if selector else 0 :])):
+        daemon_set = cluster.add(workload("DaemonSet", name, 0, nodeSelector=own))
+        for node in nodes:
+            cluster.pod(f"{name}-{node}", daemon_set["spec"]["template"], daemon_set, node)
+    after, _ = migrated(cluster.items, load_simulation(cluster.write(Path())), [pool, node_class], Output())
+    assert {value["metadata"].get("annotations", {}).get(KEPT_GROUP) for value in after} - {None} == kept
+
+
+@pytest.mark.parametrize(
+    ("most", "taints", "named"), [(3, [], "db"), (1, [{"key": "x", "effect": "NoSchedule"}], "db, web-1")]
+)
+def test_the_step_for_a_group_that_is_not_migrated_names_it(most, taints, named):
+    cluster, pool, node_class = with_database(most)
+    pool["spec"]["template"]["spec"]["taints"] = taints
+    out = Output()
+    migrated(cluster.items, load_simulation(cluster.write(Path())), [pool, node_class], out)
+    assert f"that replaces node group {named}," in str(out.recording).replace(" and web", ", web")
+    assert ("take a new snapshot" in str(out.recording)) == (not taints)
+
+
+@pytest.mark.slow
+def test_the_step_names_the_group_of_a_workload_that_no_pool_takes():
+    cluster, *own = with_database()
+    cluster.stateful_set("operator", [3])
+    Path("pool.yaml").write_text(yaml.safe_dump_all(own))
+    text, _, step = answer(cluster, "plan", "--seeds", "1", "-f", "pool.yaml").partition("Next:")
+    assert text.startswith("Harm: StatefulSet shop/db")
+    assert "Add a NodePool that replaces node group db, with its labels" in step
+
+
+@pytest.mark.parametrize(
+    ("annotations", "policy"),
+    [
+        ({"cluster-autoscaler.kubernetes.io/safe-to-evict": "false"}, "WhenEmpty"),
+        ({"cluster-autoscaler.kubernetes.io/safe-to-evict": "true"}, "WhenEmptyOrUnderutilized"),
+        ({"karpenter.sh/do-not-disrupt": "true"}, "WhenEmptyOrUnderutilized"),
+    ],
+)
+def test_a_group_with_pods_without_an_owner_is_not_consolidated(annotations, policy):
     cluster = node_group("aws").bare_pod("build")
-    cluster.of("Pod")[0]["metadata"]["annotations"] = {"cluster-autoscaler.kubernetes.io/safe-to-evict": is_safe}
+    cluster.of("Pod")[0]["metadata"]["annotations"] = annotations
     assert migrate(Path(), cluster)[0]["spec"]["disruption"]["consolidationPolicy"] == policy

@@ -8,7 +8,6 @@ from dataclasses import replace
 from typing import TYPE_CHECKING, Final
 
 from stowplan_autoscaling.loading.changed_fields import is_running, workload_of
-from stowplan_autoscaling.loading.known import labels_of_node
 from stowplan_autoscaling.loading.owners import at, target_of, template_of
 from stowplan_autoscaling.loading.pools.autoscaler_groups import empty_groups
 from stowplan_autoscaling.loading.queries.job_groups import with_recorded_memory
@@ -16,15 +15,16 @@ from stowplan_autoscaling.loading.queries.migration import (
     CLASSES_FILE,
     POOLS_FILE,
     bare_pods,
+    groups_of_pods,
     is_migration,
     kept_nodes,
-    moved_group,
     moved_workloads,
+    to_replace,
     without_memory_request,
 )
 from stowplan_autoscaling.loading.queries.placeholders import placeholders_of
 from stowplan_autoscaling.loading.workloads.pool_use import pod_of, problem_of
-from stowplan_autoscaling.results.notes import APPLY_STEPS, Note, note
+from stowplan_autoscaling.results.notes import APPLY_STEPS, EVICTS_BARE_PODS, UNREPLACED_GROUP, Note, note
 from stowplan_autoscaling.results.review import LOST_GROUP, LOST_PROTECTION, StaticFinding
 from stowplan_autoscaling.spec.errors import some_of
 from stowplan_autoscaling.spec.gaps import new_gap
@@ -159,16 +159,45 @@ def _notes(before: LoadedSimulation, after: LoadedSimulation) -> Iterator[Note]:
     if _POOLS_PATH not in _written(after) and (groups := _unclaimed_groups(before, after)):
         assumed = f"your NodePools are assumed to replace the empty group {some_of(groups)}"
         yield note("empty-groups", assumed, is_decisive=True)
-    if _POOLS_PATH in _written(after) and (pods := bare_pods(before.objects)):
-        hosts = {pod.value["spec"]["nodeName"] for pod in pods}
-        names = sorted({moved_group(labels_of_node(node)) for node in before.of("Node") if node.name in hosts})
-        policy = f"the written policy is WhenEmpty for {some_of(names)}, since consolidation would end pods for good"
-        reason = f"no controller owns {some_of([pod.ref.path for pod in pods], 2)}"
-        yield note("bare-pods", policy, reason, is_decisive=True)
+    yield from _of_bare_pods(before, after)
+    if _POOLS_PATH not in _written(after):
+        yield from _of_unreplaced_groups(before, after)
     step = f'apply {_files(after)} as "Steps of a move" in the manual (docs/karpenter.md) describes'
     for lost in (*_kept_groups(after), *_lost_groups(before, after)):
         step = f"{step}. {capitalized(lost.fix)}"
     yield note(APPLY_STEPS, "the runs begin after the move", remedy=step)
+
+
+def _of_bare_pods(before: LoadedSimulation, after: LoadedSimulation) -> Iterator[Note]:
+    """Yield how the NodePools treat pods without an owner, if the node groups run any."""
+    recorded = ((workload, pod.value) for workload, pod in before.timeline.pods.values())
+    by_group = bare_pods(before.objects, recorded)
+    if not by_group:
+        return
+    reason = f"no controller owns {some_of(sorted(set().union(*by_group.values())), 2)}"
+    groups = some_of(sorted(by_group))
+    if _POOLS_PATH in _written(after):
+        policy = f"the written policy is WhenEmpty for {groups}, since consolidation would end pods for good"
+        yield note("bare-pods", policy, reason, is_decisive=True)
+    else:
+        remedy = (
+            f"set consolidationPolicy WhenEmpty in the NodePool that replaces node group {groups}, "
+            f'or give the pods without an owner the annotation {DO_NOT_DISRUPT}: "true". Then plan again'
+        )
+        yield note(EVICTS_BARE_PODS, reason, remedy=remedy)
+
+
+def _of_unreplaced_groups(before: LoadedSimulation, after: LoadedSimulation) -> Iterator[Note]:
+    """Yield a note for each node group that goes, although no NodePool takes some of its workloads."""
+    stranded: defaultdict[str, list[str]] = defaultdict(list)
+    for workload, pods in moved_workloads(before.objects, after.objects):
+        pod = pod_of({}, at(template_of(workload), "spec"))
+        if pods and all(problem_of(pod, pool) for pool in after.pools):
+            for group in groups_of_pods(before.objects, pods):
+                stranded[group].append(workload_of(workload))
+    for group, names in sorted(stranded.items()):
+        reason = f"no NodePool takes {some_of(names, 2)} from node group {group}"
+        yield Note(code=UNREPLACED_GROUP, clauses=(reason,), remedy=to_replace([group]), workloads=tuple(names))
 
 
 def _candidate(after: LoadedSimulation) -> Candidate | None:

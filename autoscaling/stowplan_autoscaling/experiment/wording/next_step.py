@@ -16,7 +16,7 @@ from stowplan_autoscaling.inputs.keys import Key
 from stowplan_autoscaling.inputs.replica_bounds import SCALER_GROUPS
 from stowplan_autoscaling.loading.changed_fields import is_lower
 from stowplan_autoscaling.results.coverage import GapReport
-from stowplan_autoscaling.results.notes import APPLY_STEPS, Note
+from stowplan_autoscaling.results.notes import APPLY_STEPS, EVICTS_BARE_PODS, UNREPLACED_GROUP, Note
 from stowplan_autoscaling.results.releases import AfterReleases
 from stowplan_autoscaling.results.report import FixEdit
 from stowplan_autoscaling.results.review import ObjectChange, Review, fixes_before_applying
@@ -89,6 +89,7 @@ def _step(report: ComparisonReport, verdict: Verdict, asked: Asked, correction: 
         step = "do not move yet. Get a tested fix from `stowplan drill`, and plan again with its patches (--patch)"
         return step, replace(asked, options=asked.drill_options or asked.options).command("drill", "node", "zone")
     if Outcome.HARM in outcomes and (best or is_load):
+        correction = correction or _correction_of_move(best)
         step, command = _to_correct(correction, asked, is_load=is_load)
         if report.review and (names := some_of(sorted(set(_unsynced_replicas(report, report.review))), 2)):
             step = f"if something else sets the replicas of {names}, take `replicas` out of Git. Otherwise {step}"
@@ -114,6 +115,20 @@ def _step(report: ComparisonReport, verdict: Verdict, asked: Asked, correction: 
         return f"{_condition(best[0])}{steps.remedy}", ""
     step, command = _to_apply(best[0], asked, is_alone=len(subjects) == 1)
     return _with_surge_advice(step, best[0]), command
+
+
+def _correction_of_move(best: Sequence[Subject]) -> Correction | None:
+    """Return the step for a harm that the user's NodePools do in a move to Karpenter, if its cause is known."""
+    if not best:
+        return None
+    report, name = best[0].report, best[0].candidate.name
+    harms = report.rulings_of(name, "harm")
+    for note in report.notes:
+        is_stranded = note.code == UNREPLACED_GROUP and any(harm.workload in note.workloads for harm in harms)
+        is_killed = note.code == EVICTS_BARE_PODS and any(family_of(harm.metric) == "podsKilled" for harm in harms)
+        if (is_stranded or is_killed) and (name in note.candidates or not note.candidates):
+            return Correction(sentence(note.remedy), command="", is_edit=False)
+    return None
 
 
 def _unsynced_replicas(report: ComparisonReport, review: Review) -> Iterator[str]:

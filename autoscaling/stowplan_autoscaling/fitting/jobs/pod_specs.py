@@ -19,7 +19,9 @@ from stowplan_autoscaling.fitting.snapshot import Object, controller_key, create
 from stowplan_autoscaling.fitting.spellings import node_label_keys
 from stowplan_autoscaling.inputs.decode import without_nulls
 from stowplan_autoscaling.inputs.keys import LONG_RUNNING, Key
+from stowplan_autoscaling.loading.owners import at, put
 from stowplan_autoscaling.loading.pools.members import POOL_LABELS
+from stowplan_autoscaling.loading.queries.migration import BARE_IN_GROUP, is_at_risk, moved_group
 from stowplan_scheduler.defaulting import DEFAULT_SCHEDULER_NAME
 from stowplan_scheduler.objects import NodeAffinity
 from stowplan_scheduler.selectors import required_node_affinity_matches
@@ -112,7 +114,18 @@ class PodSpecs:
                 if key not in rebuilt:
                     rebuilt[key] = self._rebuilt(run, group, from_nodes[_needs(run)], name)
                 pod, claims = rebuilt[key], run.traits.claims
-            yield {**pod, "spec": self._admissible(pod["spec"], claims, group.namespace, name)}
+            pod = {**pod, "spec": self._admissible(pod["spec"], claims, group.namespace, name)}
+            yield pod if run.owner.kind else self._with_node_group(pod, run)
+
+    def _with_node_group(self, pod: Object, run: PodRun) -> Object:
+        """Return a pod without an owner with the group that it ran in, if a move to Karpenter would put it at risk."""
+        node = self._nodes.get(self._like.get(run.node, ""), {})
+        group = moved_group(at(node, "metadata", "labels"))
+        # The Cluster Autoscaler spares such pods anyway, so that is no sign of do-not-disrupt.
+        is_protection_assumed = run.kin in self._spared and run.traits.annotations is None
+        if group and (is_protection_assumed or is_at_risk(pod)):
+            return dict(put(pod, ("metadata", "annotations", BARE_IN_GROUP), group))
+        return pod
 
     def _rebuilt(self, run: PodRun, group: Key, from_nodes: Object, name: str) -> Object:
         traits, sibling = run.traits, self._sibling(run, group)

@@ -3,19 +3,22 @@
 from __future__ import annotations
 
 from collections import defaultdict
-from collections.abc import Iterator, Mapping, Sequence
+from collections.abc import Iterable, Iterator, Mapping, Sequence
 from typing import TYPE_CHECKING, Any, Final, NamedTuple
 
 from stowplan_autoscaling.contention.containers import DEFAULT_CONTAINER, main_container
 from stowplan_autoscaling.ecosystem.clouds import group_of
+from stowplan_autoscaling.inputs.keys import Key
 from stowplan_autoscaling.loading.known import labels_of_node
 from stowplan_autoscaling.loading.manifests import Manifest
 from stowplan_autoscaling.loading.owners import Owners, at, controller_ref, dig, entries, template_of
 from stowplan_autoscaling.loading.pools.autoscaler_groups import pool_name_of
 from stowplan_autoscaling.loading.pools.flag_checksums import node_autoscaler_in
 from stowplan_autoscaling.loading.workloads.pool_use import pod_of
+from stowplan_autoscaling.spec.errors import some_of
 from stowplan_autoscaling.spec.option_terms import MIGRATED_SNAPSHOT
 from stowplan_autoscaling.supply.cluster_autoscaler.pods import SAFE_TO_EVICT
+from stowplan_autoscaling.supply.karpenter.labels import DO_NOT_DISRUPT
 from stowplan_autoscaling.supply.pools import KARPENTER_POOL_LABEL, POOL_LABEL
 from stowplan_scheduler.quantity import parse_quantity
 
@@ -26,6 +29,8 @@ POOLS_FILE: Final = "nodepools.yaml"
 CLASSES_FILE: Final = "nodeclasses.yaml"
 KEPT_GROUP: Final = "stowplan.io/kept-group"
 """After a move, the nodes of a group that no NodePool replaces have this annotation, with the group's name."""
+BARE_IN_GROUP: Final = "stowplan.io/bare-pod-in-group"
+"""The template of recorded pods for which `is_at_risk` holds has this annotation, with the group that they ran in."""
 
 
 class MovedWorkload(NamedTuple):
@@ -54,16 +59,44 @@ def kept_nodes(after: Sequence[Manifest]) -> dict[str, str]:
     return {name: own[KEPT_GROUP] for name, own in annotations.items() if KEPT_GROUP in own}
 
 
-def bare_pods(objects: Sequence[Manifest]) -> list[Manifest]:
-    """Return the pods without an owner that run in a node group, and that the Cluster Autoscaler would not evict."""
-    nodes = {node.name for node in objects if node.kind == "Node" and moved_group(labels_of_node(node))}
-    return [
-        pod
-        for pod in objects
-        if pod.kind == "Pod" and dig(pod.value, "spec", "nodeName") in nodes
-        if not controller_ref(pod) and not _has_ended(pod)
-        if at(pod.value, "metadata", "annotations").get(SAFE_TO_EVICT) != "true"
-    ]
+def is_at_risk(bare_pod: Mapping[str, Any]) -> bool:
+    """Return whether Karpenter would evict a pod without an owner, although the Cluster Autoscaler would not."""
+    annotations = at(bare_pod, "metadata", "annotations")
+    return annotations.get(SAFE_TO_EVICT) != "true" and annotations.get(DO_NOT_DISRUPT) != "true"
+
+
+def bare_pods(objects: Sequence[Manifest], recorded: Iterable[tuple[str, Mapping[str, Any]]]) -> dict[str, set[str]]:
+    """Return the names of each node group's pods that have no owner and are at risk.
+
+    `recorded` has the workload and the pod of each template of the history. They count for groups that run none now.
+    """
+    groups = _groups_of_nodes(objects)
+    present: dict[str, set[str]] = defaultdict(set)
+    for pod in objects:
+        is_bare = pod.kind == "Pod" and not controller_ref(pod) and not _has_ended(pod)
+        if is_bare and is_at_risk(pod.value) and (group := groups.get(dig(pod.value, "spec", "nodeName"))):
+            present[group].add(pod.ref.path)
+    past: dict[str, set[str]] = defaultdict(set)
+    for workload, template in recorded:
+        if group := dig(template, "metadata", "annotations", BARE_IN_GROUP):
+            past[group].add(Key.parse(workload).path)
+    return {**past, **present}
+
+
+def groups_of_pods(objects: Sequence[Manifest], pods: Iterable[Manifest]) -> set[str]:
+    """Return the node groups in which some pods run."""
+    groups = _groups_of_nodes(objects)
+    return {group for pod in pods if (group := groups.get(pod.value["spec"]["nodeName"]))}
+
+
+def to_replace(groups: Sequence[str]) -> str:
+    """Return the step for node groups that the user's NodePools do not replace."""
+    names = some_of(groups)
+    return f"add a NodePool that replaces node group {names}, with its labels, taints and hardware, and plan again"
+
+
+def _groups_of_nodes(objects: Sequence[Manifest]) -> dict[str, str]:
+    return {node.name: moved_group(labels_of_node(node)) for node in objects if node.kind == "Node"}
 
 
 def moved_workloads(before: Sequence[Manifest], after: Sequence[Manifest]) -> Iterator[MovedWorkload]:
