@@ -17,6 +17,7 @@ from stowplan_autoscaling.loading.owners import RECORDED_POD, at, is_selected_by
 from stowplan_autoscaling.loading.pool_objects import is_operated
 from stowplan_autoscaling.loading.pools.autoscaler_groups import has_priorities
 from stowplan_autoscaling.loading.pools.group_objects import changed_groups
+from stowplan_autoscaling.loading.schema.cluster_settings import is_basic_group
 from stowplan_autoscaling.loading.schema.fields import RULES, Use, has_no_bearing, use_of
 from stowplan_autoscaling.loading.schema.kept_fields import SCHEDULER as SCHEDULER_FIELDS
 from stowplan_autoscaling.loading.schema.kinds import Role, kind_of
@@ -129,6 +130,9 @@ def _use_of_unread(whole: ChangeRecord, before: LoadedSimulation, after: LoadedS
             return Use.PLACEMENT
         if after.spec.supply.cluster_autoscaler is not None and has_priorities(now):
             return Use.PLACEMENT
+    if now and now.kind == "PodGroup" and now.api_version.startswith("scheduling.k8s.io/"):
+        if all(is_basic_group(group.value) for group in whole.versions):
+            return Use.NO_BEARING
     return Use.NO_BEARING if has_no_bearing(manifest.kind, manifest.api_version, manifest.name) else Use.UNKNOWN
 
 

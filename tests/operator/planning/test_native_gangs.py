@@ -57,3 +57,27 @@ def test_the_group_is_the_cause_of_pending_members(tmp_path):
             del pod["spec"]["nodeName"]
             pod["status"] = {"phase": "Pending"}
     assert "places the pods of PodGroup shop/train as a group" in plan(tmp_path, cluster, "-q", "--no-replay")
+
+
+@pytest.mark.parametrize("has_own_group", [False, True])
+@pytest.mark.parametrize(
+    ("spec", "pods", "code", "answer"), [(GANG, 4, 3, "Not evaluated"), (BASIC, 2, 0, "No harm found")]
+)
+def test_a_new_gang_gets_no_simulated_wait_and_a_basic_job_passes(tmp_path, has_own_group, spec, pods, code, answer):
+    metadata = {"name": "train", "namespace": "shop", "annotations": {"stowplan.io/run-time": "3m"}}
+    containers = [{"name": "app", "image": "app", "resources": {"requests": {"cpu": "2500m"}}}]
+    template = {"spec": {"restartPolicy": "Never", "containers": containers, **(MEMBER if has_own_group else {})}}
+    job = {"completions": pods, "parallelism": pods, "template": template}
+    objects = [{"apiVersion": "batch/v1", "kind": "Job", "metadata": metadata, "spec": job}]
+    if has_own_group:
+        objects.append(
+            {"apiVersion": "scheduling.k8s.io/v1beta1", "kind": "PodGroup", "metadata": metadata, "spec": spec}
+        )
+    else:
+        job["scheduling"] = spec
+    cluster = Cluster(3).deployment("web", 2)
+    write_inputs(tmp_path, cluster, objects)
+    text = plan(tmp_path, cluster, "-q", "-f", tmp_path / "new.yaml", GATE, code=code)
+    assert text.startswith(answer)
+    assert "would wait" not in text
+    assert ("cannot place all pods of Job shop/train" in text) == bool(code)

@@ -57,8 +57,10 @@ def unplaced_gaps(plan: Plan, candidate: str, change: Changes, runs: Mapping[Cel
     old, new = ([run for cell, run in runs.items() if cell.candidate == name] for name in (plan.baseline, candidate))
     before, after = _pending(old), _pending(new)
     unplaced = (after - before.difference(change.workloads)) | _misfits(plan.whole, candidate)
-    unplaced.update(_wait_longer(after, old, new))
     loaded = plan.loaded[candidate]
+    # A short wait causes no finding, and says as little about the real scheduler as a long one.
+    frozen = {name for gap in loaded.scheduler_gaps for name in gap.workloads}
+    unplaced.update(_wait_longer(after | frozen.intersection(change.workloads), old, new))
     unplaced = {name for name in unplaced if may_get_new_node(loaded.objects, name)}
     for provider in providers:
         if names := sorted(unplaced.intersection(provider.workloads or unplaced)):

@@ -44,7 +44,7 @@ from stowplan_autoscaling.loading.owners import (
     with_template,
 )
 from stowplan_autoscaling.loading.schedulers.assigning import scheduler_name
-from stowplan_autoscaling.loading.schedulers.native_groups import native_group_of
+from stowplan_autoscaling.loading.schedulers.native_groups import asks_for_native_gang, native_group_of
 from stowplan_autoscaling.loading.typed import OWN_READERS
 from stowplan_autoscaling.loading.workloads.autoscalers import MissingMetricError, measured_resources, scaled_object_of
 from stowplan_autoscaling.loading.workloads.pool_use import pod_of
@@ -176,6 +176,8 @@ class Freezer:
             reason, detail = reasons.OTHER_SCHEDULER, f"schedulerName {shown(name)} is not a known profile"
         elif (group := native_group_of(template)) and f"{manifest.namespace}/{group}" not in self._basic_groups:
             reason, detail = reasons.NATIVE_GANG, f"PodGroup {manifest.namespace}/{group} is not simulated"
+        elif asks_for_native_gang(manifest.value):
+            reason, detail = reasons.NATIVE_GANG, "its spec.scheduling asks for a gang, which is not simulated"
         else:
             return
         workload = self._owners.top(manifest)

@@ -6,6 +6,7 @@ from collections.abc import Mapping
 from typing import Any
 
 from stowplan_autoscaling.loading.owners import at
+from stowplan_autoscaling.loading.schema.cluster_settings import is_basic_group
 from stowplan_scheduler.gangs import LABEL
 
 
@@ -17,3 +18,11 @@ def native_group_of(template: Mapping[str, Any]) -> str:
 def is_left_unrouted(template: Mapping[str, Any]) -> bool:
     """Return whether the routing policy leaves such a pod alone for its schedulingGroup."""
     return bool(native_group_of(template)) and not at(template, "metadata", "labels").get(LABEL)
+
+
+def asks_for_native_gang(workload: Mapping[str, Any]) -> bool:
+    """Return whether the Job controller would make a gang of a workload's Jobs, by their spec.scheduling."""
+    spec = at(workload, "spec")
+    job = at(spec, "jobTemplate", "spec") or at(spec, "jobTargetRef") or spec
+    scheduling = at(job, "scheduling")
+    return bool(scheduling) and not is_basic_group({"spec": scheduling})

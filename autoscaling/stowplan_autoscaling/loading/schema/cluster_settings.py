@@ -63,7 +63,7 @@ class ClusterSettings:
             # `running_schedulers` reads it.
             return True
         if kind == "PodGroup" and version.startswith("scheduling.k8s.io/"):
-            if _is_basic(value):
+            if is_basic_group(value):
                 self.basic_groups.add(f"{meta.get('namespace') or DEFAULT_NAMESPACE}/{meta['name']}")
             return True
         if (row := kind_of(kind, version)) and row.role is Role.SETTING and version.startswith(f"{row.group}/"):
@@ -96,7 +96,7 @@ class ClusterSettings:
         return gaps
 
 
-def _is_basic(group: Mapping[str, Any]) -> bool:
+def is_basic_group(group: Mapping[str, Any]) -> bool:
     """Return whether a PodGroup of scheduling.k8s.io is known to be no gang."""
     try:
         return not msgspec.convert({"spec": group.get("spec")}, NativePodGroup).is_gang

@@ -91,7 +91,7 @@ _POD_SPEC: Final = {
         timing="restartPolicy terminationGracePeriodSeconds",
         placement="affinity hostNetwork hostUsers nodeName nodeSelector overhead preemptionPolicy priority "
         "priorityClassName resourceClaims schedulerName schedulingGates tolerations topologySpreadConstraints "
-        "runtimeClassName volumes.ephemeral volumes.persistentVolumeClaim",
+        "runtimeClassName schedulingGroup volumes.ephemeral volumes.persistentVolumeClaim",
         no_bearing="automountServiceAccountToken dnsConfig dnsPolicy enableServiceLinks ephemeralContainers "
         "hostAliases hostIPC hostPID hostname hostnameOverride imagePullSecrets os securityContext serviceAccount "
         "serviceAccountName setHostnameAsFQDN shareProcessNamespace subdomain",
@@ -125,7 +125,8 @@ _USE_OF_EFFECT: Final = {
     Effect.NONE: Use.NO_BEARING,
 }
 _JOB: Final = _TEMPLATE | _rules(
-    placement="completionMode completions parallelism suspend",
+    placement="completionMode completions parallelism scheduling.schedulingConstraints scheduling.schedulingPolicy "
+    "suspend",
     rollout="manualSelector selector ttlSecondsAfterFinished",
     timing="activeDeadlineSeconds backoffLimit backoffLimitPerIndex managedBy maxFailedIndexes podFailurePolicy "
     "podReplacementPolicy successPolicy",

@@ -126,7 +126,7 @@ WORKLOAD: Final = fields(
 JOB: Final = fields(
     "parallelism completions completionMode activeDeadlineSeconds backoffLimit backoffLimitPerIndex maxFailedIndexes "
     "podFailurePolicy successPolicy podReplacementPolicy selector manualSelector ttlSecondsAfterFinished suspend "
-    "managedBy",
+    "managedBy scheduling",
     template=TEMPLATE,
 )
 CRON_JOB: Final = fields(
