@@ -10,8 +10,8 @@ from msgspec.structs import replace
 from autoscaling.cosim.scenes import deployment, scene, steps, visits
 from stowplan_autoscaling.experiment import plan_of, report_of
 from stowplan_autoscaling.experiment.comparison import Control, Finding, MetricReport, Ruling, SideEffectReport
+from stowplan_autoscaling.experiment.confidence.incident_backtest import missed_incidents
 from stowplan_autoscaling.experiment.confidence.probed_starts import shorter_delay_notes
-from stowplan_autoscaling.experiment.confidence.wait_backtest import missed_incidents
 from stowplan_autoscaling.experiment.executors.executor import Silent
 from stowplan_autoscaling.experiment.executors.runner import InProcess, Runner
 from stowplan_autoscaling.experiment.judging.candidate_outcome import candidate_outcome

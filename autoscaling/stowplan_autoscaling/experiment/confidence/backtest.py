@@ -17,7 +17,8 @@ from stowplan_autoscaling.results.backtest import Backtest, BacktestCurve, Backt
 from stowplan_autoscaling.results.levels import rounded
 from stowplan_scheduler.timestamps import format_time
 
-from .wait_backtest import backtest_waits, missed_incidents
+from .incident_backtest import missed_incidents
+from .wait_backtest import backtest_waits
 
 if TYPE_CHECKING:
     from stowplan_autoscaling.loading.load import LoadedSimulation
