@@ -98,7 +98,7 @@ class GangPreemption:
         give_cause(self._s, gang, waiting, f"PodGroup {gang.key} waits for the pods that it evicted to stop")
 
     def pod_gone(self, pod: PodInfo, now: int) -> None:
-        """Take note that any pod is gone. After a gang's last victim all members are tried, and waits begin anew."""
+        """Record that a pod is gone. If it was a gang's last victim, try its members and reset their timeouts."""
         for gang in self._evictors:
             gang.evictions.pod_ended(pod.uid)
             if gang in self.ends and not gang.evictions.victims:

@@ -76,7 +76,7 @@ class Plan:
     rehearsed: dict[tuple[str, ...], RolloutFindings] = field(default_factory=dict, compare=False, repr=False)
     """The rehearsed rollouts by the two digests and the candidate's name, so that added seeds reuse them."""
     checked: dict[tuple[object, ...], Checked] = field(default_factory=dict, compare=False, repr=False)
-    """The failed static checks by the same key, so that the early answer and the final one share them."""
+    """The results of the checks by that key and the misplaced pods, so that the early and final answers share them."""
     release_rehearsals: ReleaseRehearsals = "limited"
     small_run: SmallRun | None = None
     """Set if `loaded` has only the workloads that the change can reach."""

@@ -52,12 +52,12 @@ class Right(msgspec.Struct, frozen=True, kw_only=True, order=True):
 
     @property
     def is_for_native_gangs(self) -> bool:
-        """Whether it only serves to recognize Kubernetes' own gangs; a worker schedules all pods without."""
+        """Return whether a worker needs this permission only to recognize the PodGroups of scheduling.k8s.io."""
         return (self.group, self.resource) == (NATIVE_GROUPS.group, NATIVE_GROUPS.plural)
 
     @property
     def is_essential(self) -> bool:
-        """Whether nothing is scheduled without it."""
+        """Return whether a worker can schedule no pod without this permission."""
         return not (self.is_for_devices or self.is_for_native_gangs)
 
     def attributes(self, own_namespace: str) -> dict[str, Any]:
