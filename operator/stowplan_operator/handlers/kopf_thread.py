@@ -21,7 +21,8 @@ import kopf
 from stowplan_operator.api.client import USER_AGENT, no_answer
 from stowplan_operator.api.connection import RENEW_SECONDS, Connection
 
-from .names import COMPONENT, GROUP, KINDS, PLURALS, VERSION
+from .kopf_handlers import register_handlers
+from .names import COMPONENT, GROUP, PLURALS
 from .self_check import INSTALL_CRDS
 from .work_queue import Sighting
 
@@ -163,8 +164,7 @@ def _registry(connection: Connection, seen: Callable[[Sighting], None]) -> kopf.
         return await _session(connection)
 
     kopf.on.login(registry=registry)(login)
-    for kind in KINDS:
-        kopf.on.event(GROUP, VERSION, PLURALS[kind], registry=registry)(_handler(kind, seen))
+    register_handlers(registry, seen)
     return registry
 
 
@@ -196,11 +196,3 @@ async def _session(connection: Connection) -> kopf.AiohttpSession:
         aiohttp_session=session,
         expiration=datetime.now(UTC) + renewal if credential.rotates else None,
     )
-
-
-def _handler(kind: str, seen: Callable[[Sighting], None]) -> Any:
-    async def handle(*, type: str | None, body: kopf.Body, **_: Any) -> None:
-        seen(Sighting(kind, dict(body), is_gone=type == "DELETED"))
-
-    handle.__name__ = f"see_{kind.lower()}"
-    return handle
