@@ -6,8 +6,9 @@ from 1.26 to 1.36. tests/conformance/cluster-autoscaler/check_defaults.py compar
 
 from __future__ import annotations
 
-import re
 from typing import Final, NamedTuple
+
+from stowplan_autoscaling.inputs.image_tags import release_of_image
 
 
 class EarlierDefault(NamedTuple):
@@ -42,12 +43,13 @@ _ADDED: Final = {
 FIRST_RELEASES: Final = {flag: release for release, flags in _ADDED.items() for flag in flags.split()}
 """The minor and the patch version of the first release with each simulated flag that 1.26.0 lacks."""
 
-_TAG: Final = re.compile(r":v?1\.([1-9][0-9]{1,2})(?![0-9])(?:\.([0-9]{1,3}))?[^/]*$")
+_OF_KUBERNETES: Final = (1, 10, 0), (2, 0, 0)
+"""A tag outside this range is a number of the user's own."""
 
 
 def _release_of(image: str) -> tuple[int, int] | None:
-    found = _TAG.search(image.partition("@")[0])
-    return (int(found[1]), int(found[2] or 0)) if found else None
+    release, (first, end) = release_of_image(image), _OF_KUBERNETES
+    return release[1:] if release is not None and first <= release < end else None
 
 
 def earlier_defaults(image: str) -> dict[str, str]:
