@@ -14,6 +14,7 @@ from contextlib import asynccontextmanager
 from types import TracebackType
 from typing import Any, Final, Self
 from urllib.parse import urlencode
+from weakref import WeakSet
 
 import aiohttp
 from yarl import URL
@@ -37,6 +38,31 @@ _GOODBYE: Final = 0.1
 
 _RENEW_AFTER_REFUSAL: Final = 5.0
 """Seconds between two renewals that 401 asks for: a wrong credential is no reason to run a plugin with every call."""
+
+
+class ClosingConnector(aiohttp.TCPConnector):
+    """A connector that leaves no connection open when it is closed.
+
+    aiohttp forgets a connection that it cannot reuse. With TLS, its socket stays open until the server confirms the
+    shutdown, which may be after the event loop has ended.
+    """
+
+    def __init__(self, connection: Connection, limit: int) -> None:
+        super().__init__(limit=limit, ssl=connection.ssl_context)
+        self._transports: WeakSet[asyncio.Transport] = WeakSet()
+
+    async def connect(self, *args: Any, **kwargs: Any) -> aiohttp.connector.Connection:
+        """Return a connection, and remember its transport."""
+        opened = await super().connect(*args, **kwargs)
+        if opened.transport is not None:
+            self._transports.add(opened.transport)
+        return opened
+
+    async def close(self, *, abort_ssl: bool = False) -> None:
+        """Close the connections in the pool, and abort those that still wait for the server."""
+        await super().close(abort_ssl=abort_ssl)
+        for transport in list(self._transports):
+            transport.abort()
 
 
 class ApiClient:
@@ -90,9 +116,8 @@ class ApiClient:
         await asyncio.sleep(_GOODBYE)
 
     def _session(self, limit: int) -> aiohttp.ClientSession:
-        connector = aiohttp.TCPConnector(limit=limit, ssl=self._connection.ssl_context)
         return aiohttp.ClientSession(
-            connector=connector,
+            connector=ClosingConnector(self._connection, limit),
             headers={"User-Agent": self._user_agent},
             # Cookies of a proxy in between are not ours to keep.
             cookie_jar=aiohttp.DummyCookieJar(),

@@ -18,7 +18,7 @@ from typing import Any, Final, cast
 import aiohttp
 import kopf
 
-from stowplan_operator.api.client import USER_AGENT, no_answer
+from stowplan_operator.api.client import USER_AGENT, ClosingConnector, no_answer
 from stowplan_operator.api.connection import RENEW_SECONDS, Connection
 
 from .kopf_handlers import register_handlers
@@ -184,7 +184,7 @@ async def _session(connection: Connection) -> kopf.AiohttpSession:
             raise aiohttp.ClientConnectionError(no_answer(error).message) from None
 
     session = aiohttp.ClientSession(
-        connector=aiohttp.TCPConnector(limit=0, ssl=connection.ssl_context),
+        connector=ClosingConnector(connection, limit=0),
         headers=[("User-Agent", f"{USER_AGENT} operator/kopf"), *connection.headers(credential.header)],
         cookie_jar=aiohttp.DummyCookieJar(),
         proxy=connection.proxy,

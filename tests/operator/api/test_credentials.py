@@ -84,7 +84,6 @@ async def watch(connection):
 async def kopf(connection):
     async with (await _session(connection)).aiohttp_session as session, session.get(connection.server) as answer:
         await answer.read()
-    await asyncio.sleep(0.1)
 
 
 async def snapshot(connection):
@@ -114,3 +113,22 @@ def test_the_first_refusal_runs_the_login_plugin_again(server, client, tmp_path)
     login.write_text(login.read_text().replace("expired", "new"))
     asyncio.run(client(connection))
     assert server.seen == [("Authorization", "Bearer new")]
+
+
+@pytest.mark.parametrize("client", [call, watch, kopf])
+def test_a_closed_client_leaves_no_socket_open_for_a_server_that_is_slow_to_close(server, client, monkeypatch):
+    """Such a socket would fail whichever later test runs the garbage collector."""
+    sockets, connect = [], asyncio.SelectorEventLoop.sock_connect
+
+    async def recording(loop, opened, address):
+        sockets.append(opened)
+        await connect(loop, opened, address)
+
+    may_close = threading.Event()
+    monkeypatch.setattr(asyncio.SelectorEventLoop, "sock_connect", recording)
+    monkeypatch.setattr(server, "shutdown_request", lambda request: (may_close.wait(), request.close()))
+    try:
+        asyncio.run(client(server.connection))
+        assert [opened.fileno() for opened in sockets] == [-1]
+    finally:
+        may_close.set()
