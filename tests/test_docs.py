@@ -39,6 +39,21 @@ def test_pages_that_alerts_charts_and_messages_name_exist():
                     assert (DOCS / page).is_file(), f"{path} names {page}"
 
 
+@pytest.mark.parametrize("name", ["README.md", "tests/README.md"])
+def test_links_to_code_lead_to_files(name):
+    """The site's build checks only the links to pages."""
+    page = DOCS.parent / name
+    targets = re.findall(r"\]\(([\w./-]+)[#)]", page.read_text(encoding="utf-8"))
+    assert any(target.endswith(".py") for target in targets)
+    assert [target for target in targets if not (page.parent / target).exists()] == []
+
+
+def test_each_folder_of_tests_has_a_line_in_their_readme():
+    tests = DOCS.parent / "tests"
+    listed = re.findall(r"^\| \[?`(\w+)`", (tests / "README.md").read_text(encoding="utf-8"), re.MULTILINE)
+    assert set(listed) == {path.relative_to(tests).parts[0] for path in tests.glob("[a-z]*/*.py")}
+
+
 @pytest.mark.slow
 @pytest.mark.parametrize(
     ("text", "fault"),

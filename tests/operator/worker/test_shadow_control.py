@@ -7,6 +7,8 @@ import pytest
 from msgspec.structs import replace
 
 from stowplan_operator.handlers.profiles.shadow_status import shadow_figures, shadow_summary
+from stowplan_operator.resources import compile_profile, read_profile
+from stowplan_operator.resources.profile_files import scheduler_profiles_in
 from stowplan_operator.worker.requests import BindPod
 from stowplan_operator.worker.settings import MachineSettings, Mode
 from stowplan_scheduler.config import load_configuration
@@ -65,6 +67,17 @@ class Watching(Desk):
     @property
     def summary(self):
         return shadow_summary(self.figures, self.machine.shadow_notes()["trial"])
+
+
+def test_the_manual_shows_the_summary_of_the_example_profile(repository):
+    (pack,) = scheduler_profiles_in((repository / "examples/profiles/pack.yaml").read_text(), "pack.yaml")
+    compiled = compile_profile(read_profile(pack)) | {"schedulerName": "trial"}
+    desk = Watching(compiled, *(sized(f"n{number}", 4) for number in range(3)))
+    for number in range(12):
+        made = pod(f"p{number}", "shop").req(cpu="500m", memory="2Gi").scheduler(REAL)
+        desk.bind(made.build(), f"n{number % 3}")
+    shown = desk.summary.partition(" Counted since")[0]
+    assert f"> {shown}" in (repository / "docs/adopt.md").read_text(), shown
 
 
 @pytest.mark.parametrize("point", ["multiPoint", "score"])
