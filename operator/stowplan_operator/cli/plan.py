@@ -158,7 +158,7 @@ def _needs_example_change(options: dict[str, Any]) -> bool:
 @click.option(
     "--no-replay", is_flag=True,
     help="The fast answer without a change: take costs and symptoms from the history, and simulate only some minutes "
-    "of today's state. There is no backtest, and no finding about churn or outages.",
+    "of today's state. There is no backtest. It names recorded outages, but simulates none, and shows no node churn.",
 )  # fmt: skip
 @no_peak_option
 @input_options
