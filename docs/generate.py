@@ -9,6 +9,7 @@ import re
 import sys
 from collections.abc import Callable
 from pathlib import Path
+from types import ModuleType
 from typing import Final
 
 import click
@@ -97,19 +98,30 @@ def _python_api() -> str:
     """The names that the releases offered, and what their modules export today."""
     released = json.loads((Path(__file__).parents[1] / "tests/compat/python_api.json").read_text())["modules"]
     text = "[Python API](python-api.md) has examples. `help()` shows the arguments and errors of each name.\n"
-    text += "The entry points come first, and then the parts of the scheduler and the simulation.\n"
+    text += "The entry points come first. Of the other modules, only the names are listed.\n"
     for name in (*_ENTRY_POINTS, *sorted(set(released) - set(_ENTRY_POINTS))):
         module = importlib.import_module(name)
-        text += f"\n## {name}\n\n{_summary(module)}\n\n| Name | What it is |\n|---|---|\n"
-        constants = []
-        for member in sorted({*released.get(name, ()), *getattr(module, "__all__", ())}):
-            summary = _summary(getattr(module, member))
-            if summary is None:
-                constants.append(f"`{member}`")
-            else:
-                text += f"| `{member}` | {summary} |\n"
-        if constants:
-            text += f"| {', '.join(constants)} | Constants or type aliases. |\n"
+        members = sorted({*released.get(name, ()), *getattr(module, "__all__", ())})
+        text += f"\n## {name}\n\n"
+        if name in _ENTRY_POINTS:
+            text += _described(module, members)
+        else:
+            text += ", ".join(f"`{member}`" for member in members) + "\n"
+    return text
+
+
+def _described(module: ModuleType, members: list[str]) -> str:
+    """Return the summary of a module, and a table with that of each member."""
+    text = f"{_summary(module)}\n\n| Name | What it is |\n|---|---|\n"
+    constants = []
+    for member in members:
+        summary = _summary(getattr(module, member))
+        if summary is None:
+            constants.append(f"`{member}`")
+        else:
+            text += f"| `{member}` | {summary} |\n"
+    if constants:
+        text += f"| {', '.join(constants)} | Constants or type aliases. |\n"
     return text
 
 

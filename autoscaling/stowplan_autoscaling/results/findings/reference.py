@@ -71,16 +71,19 @@ def _section(name: str, code: Code, first_sections: dict[str, str]) -> Iterator[
 def _table(title: str, causes: Mapping[str, Cause], section: str, first_sections: dict[str, str]) -> Iterator[str]:
     """Yield the table of a section's causes. A cause that an earlier section describes in the same words is only named.
 
-    `first_sections` collects the first section for the text of each row.
+    `first_sections` collects the first section for the text of each row. An action is given once in each table.
     """
     rows = []
+    first_causes: dict[str, str] = {}
     shared: dict[str, list[str]] = {}
     for cause, texts in causes.items():
         clauses = "; ".join(filter(None, (texts.title, *texts.why, *texts.if_known)))
-        row = f"| `{cause}` | {_shown(clauses)} | {_fix(texts) or '-'} |"
-        first = first_sections.setdefault(row, section)
+        start, action = f"| `{cause}` | {_shown(clauses)} |", _fix(texts)
+        first = first_sections.setdefault(start + action, section)
         if first == section:
-            rows.append(row)
+            if action and first_causes.setdefault(action, cause) != cause:
+                action = f"same as `{first_causes[action]}`"
+            rows.append(f"{start} {action or '-'} |")
         else:
             shared.setdefault(first, []).append(f"`{cause}`")
     if rows:
