@@ -12,7 +12,7 @@ import pytest
 from stowplan_operator.prometheus import Client, PrometheusError
 from stowplan_operator.prometheus.endpoint import Credentials, direct_endpoint
 from stowplan_operator.scaling_tests.scrapes import Scrapes
-from stowplan_operator.scaling_tests.selectors import missing_matchers, selectors_of
+from stowplan_operator.scaling_tests.selectors import missing_matchers, selectors_of, with_ranges_cut
 from stowplan_operator.scaling_tests.spec import Expectation
 from support.prometheus import serving
 
@@ -44,6 +44,19 @@ def test_the_selectors_of_a_query_are_found(query, selectors):
 )
 def test_every_selector_must_name_the_cluster(query, is_missing):
     assert bool(missing_matchers(query, {"cluster": "prod"})) == is_missing
+
+
+@pytest.mark.parametrize(
+    ("query", "cut"),
+    [
+        ("rate(a[5m]) / rate(b[ 1h30m ]) + rate(c[20s])", "rate(a[30s]) / rate(b[30s]) + rate(c[20s])"),
+        ("max_over_time(a[1m:]) + max_over_time(a[10s:5s])", "max_over_time(a[20s:1s]) + max_over_time(a[10s:5s])"),
+        ('rate(a{b=~"#[5m]"}[5m]) # [5m]', 'rate(a{b=~"#[5m]"}[30s]) # [5m]'),
+        ("rate(a[5m] offset 1h)", "rate(a[5m] offset 1h)"),
+    ],
+)
+def test_only_the_ranges_that_reach_back_too_far_are_cut(query, cut):
+    assert with_ranges_cut(query, 30, lookback=10) == cut
 
 
 def store(ups, now, pods=1, interval=30):
@@ -137,6 +150,12 @@ def test_a_scale_to_zero_under_a_ceiling_is_explained():
     gone = ("group", "timestamp")
     assert "left service discovery" in scrapes().cause
     assert "throughout: step" in scrapes().cause
+
+
+def test_a_target_that_plain_up_lacks_has_left_although_victoria_metrics_has_its_timestamp():
+    ask, _ = store([1, 1], 200)
+    found = freshness("requests", lambda query: [] if " and up{" in query else ask(query))
+    assert found.doubts == ["no target with an up series exports requests"]
 
 
 EXPORTERS = {

@@ -9,21 +9,19 @@ from dataclasses import dataclass
 from enum import StrEnum
 from typing import Final
 
+from stowplan_autoscaling.spec.errors import some_of
 from stowplan_autoscaling.text.durations import seconds as in_words
 from stowplan_operator.prometheus import PrometheusError
 
 from .cluster import ChangeError
+from .old_values import REACTION_SECONDS, OldSeries, Samples, has_new_sample, never_seen, old_series, rests_on_range
 from .scrapes import Freshness
 from .spec import Changes, Expectation, ScalingTest, Step
-
-Samples = Sequence[tuple[Mapping[str, str], float]]
 
 _NAP: Final = 0.2
 """Seconds between two looks at the stop signal."""
 _MOST_SHOWN: Final = 3
 _PROGRESS_SECONDS: Final = 30
-_REACTION_SECONDS: Final = 3
-"""A scrape this soon after a change may not show it yet, as when a new Deployment has no pods."""
 
 
 class Status(StrEnum):
@@ -85,6 +83,11 @@ class _Watch:
         self._broke = self._error = ""
         self._last: list[float] = []
         self._extremes: list[float] = []
+        self._old = OldSeries()
+        self._has_only_old = False
+        self._outcome: Case | None = None
+        """This is withheld while old series are awaited. It stands unless one of them gets a new sample."""
+        self._rests_on_range = False
 
     def case(self, status: Status, seconds: float = 0.0, message: str = "") -> Case:
         values = f"last {_span(self._last)}, range {_span(self._extremes)}" if self._extremes else ""
@@ -95,21 +98,39 @@ class _Watch:
         state = self.case(Status.SKIPPED).values or "no series"
         if self._stale_since is not None:
             state = f"needs a new scrape of {self._freshness.metric}"
+        elif self._old.is_awaited:
+            state += f"; {self._old.count} series have no sample from after the step yet"
         return f"{self.name} ({in_words(self._around.clock() - self.began)}); {self._error or state}"
 
-    def warn_of_doubts(self) -> None:
+    def check_ranges(self) -> None:
+        """Find out whether a pass at this moment could rest on what its ranges hold from before the step."""
+        query, now = self._around.query, self._around.clock()
+        self._rests_on_range = rests_on_range(self.expectation, query, self._freshness, self.changed, now)
+
+    def warn_of_doubts(self, status: Status) -> None:
+        warn, old_values = self._around.on_warning, f'"{self.name}" may have seen old values'
         if doubts := "; ".join(dict.fromkeys(self._freshness.doubts)):
-            self._around.on_warning(f'"{self.name}" may have seen old values, as its last scrape is unknown: {doubts}')
+            warn(f"{old_values}, as its last scrape is unknown: {doubts}")
+        if self._old.names and self._stale_since is None:
+            warn(f"{old_values}: no sample from after the step came for {some_of(sorted(self._old.names))}")
+        if status is not Status.PASSED:
+            return
+        if self._rests_on_range:
+            read = ", ".join(map(str, self._freshness.selectors))
+            advice = 'To leave them out, set "for" to the length of the range'
+            warn(f"{old_values}: a range of {read} reaches back before the step. {advice}")
+        for selector in never_seen(self.expectation, self._around.query, self._around.clock() - self.began):
+            warn(f'"{self.name}" passed, but {selector} never had a series. Check its name and its labels')
 
     def read(self, latest_change: float) -> tuple[Status | None, str]:
         """Return whether the expectation holds now, and why not. The status is None while it waits for a scrape."""
         now, self._error = self._around.clock(), ""
         try:
-            self._status, wrong = self._read_if_scraped()
+            self._status, wrong = self._read_if_scraped(latest_change)
         except PrometheusError as error:
             self._error, self._stale_since = str(error), None
             return Status.ERROR, self._error
-        if self._status is not None and self._freshness.scraped > latest_change + _REACTION_SECONDS:
+        if self._status is not None and self._freshness.scraped > latest_change + REACTION_SECONDS:
             self._stale_since = None
         elif self._stale_since is None:
             self._stale_since = now
@@ -118,11 +139,17 @@ class _Watch:
             return Status.ERROR, f"{problem}: {self._freshness.cause}" if self._freshness.cause else problem
         return self._status, wrong
 
-    def _read_if_scraped(self) -> tuple[Status | None, str]:
+    def _read_if_scraped(self, latest_change: float) -> tuple[Status | None, str]:
         self._freshness = self._scrapes()
         if self._freshness.scraped <= self.changed:
             return None, ""
-        status, wrong = self._judge(self._around.query(self.expectation.query))
+        query = self._around.query
+        old = old_series(self.expectation, query, self._freshness, latest_change)
+        if old.count < self._old.count:
+            self._outcome = None
+        self._old = old
+        self._has_only_old = old.is_awaited and not has_new_sample(query, self._freshness, self.changed)
+        status, wrong = self._judge(query(self.expectation.query))
         # A scrape that failed just before the query would explain a new result.
         after = self._freshness if status is self._status else self._scrapes()
         if after.scraped == -math.inf:
@@ -146,10 +173,22 @@ class _Watch:
 
     def look(self, latest_change: float) -> Case | None:
         """Return the outcome, once it is known. Scrapes from before the `latest_change` of any step pass nothing."""
+        case = self._look(latest_change)
+        self.has_held &= not self._old.is_awaited
+        if self.expectation.throughout:
+            return case
+        if self._outcome is None and case is not None:
+            self._outcome = case
+            if case.status is Status.PASSED:
+                self.check_ranges()
+        is_error = case is not None and case.status is Status.ERROR
+        return self._outcome if is_error or not self._old.is_awaited else None
+
+    def _look(self, latest_change: float) -> Case | None:
         wanted, now = self.expectation, self._around.clock() - self.began
         status, wrong = self.read(latest_change)
         self.has_held = False
-        if status is None or self._around.stop():
+        if status is None or (self._has_only_old and status is not Status.ERROR) or self._around.stop():
             return None
         if status is Status.PASSED:
             # A sum may be low only because one of its exporters has missed a scrape.
@@ -245,7 +284,7 @@ def _watch_step(
                 elif watch.expectation.throughout:
                     is_broken = True
                 yield case
-                watch.warn_of_doubts()
+                watch.warn_of_doubts(case.status)
         if is_broken:
             return
         deadlines = [watch.began + watch.due() for watch in watches if not watch.has_held]
@@ -268,7 +307,8 @@ def _end_step(watches: list[_Watch], around: Surroundings, *, is_last: bool) -> 
         if is_last or watch.expectation.throughout == "step":
             watches.remove(watch)
             yield watch.case(Status.PASSED, around.clock() - watch.began)
-            watch.warn_of_doubts()
+            watch.check_ranges()
+            watch.warn_of_doubts(Status.PASSED)
 
 
 def _warn_of_lapses(passed: Sequence[_Watch], step: Step, around: Surroundings) -> None:

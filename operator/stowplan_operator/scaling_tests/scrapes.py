@@ -54,6 +54,12 @@ class Freshness:
     """Whether some exporter has just missed one scrape, so that its series are absent."""
     doubts: list[str] = field(default_factory=list)
     """Why the age of some of the data is not known."""
+    selectors: list[Selector] = field(default_factory=list)
+    """The selectors that have a working exporter."""
+    interval: float = 0.0
+    """The longest scrape interval of those exporters."""
+    skew: float = math.inf
+    """The server's time minus the clock's, if there is such an exporter."""
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -62,6 +68,8 @@ class _Target:
 
     job: str
     scraped: float
+    interval: float
+    skew: float
     patience: float
     has_missed: bool
     is_down: bool
@@ -125,6 +133,10 @@ class Scrapes:
             freshness.cause = "" if listed else _why_removed(selector)
         freshness.patience = max([freshness.patience, *(target.patience for target in working or targets)])
         freshness.is_partial |= any(target.has_missed for target in working)
+        if working:
+            freshness.selectors.append(selector)
+            freshness.interval = max(freshness.interval, *(target.interval for target in working))
+            freshness.skew = min(freshness.skew, working[0].skew)
 
     def _nearest_targets(self, selector: Selector) -> list[_Target]:
         """Return the exporters of a selector. If none works, others of its metric show that its series are absent."""
@@ -164,7 +176,8 @@ class Scrapes:
         if not jobs:
             return []
         up, asked = Selector("up", (Matcher("job", "=~", "|".join(sorted(jobs))),)), self._clock()
-        latest = {_identity(labels): points[0] for labels, points in self._ask(f"timestamp({up})")}
+        # VictoriaMetrics' timestamp() ignores staleness markers, so only plain `up` shows that a target has left.
+        latest = {_identity(labels): points[0] for labels, points in self._ask(f"timestamp({up}) and {up}")}
         targets = []
         for labels, points in self._ask(f"{up}[{_HISTORY}]"):
             scope = {label: labels[label] for label in self._scope if label in labels}
@@ -181,12 +194,15 @@ class Scrapes:
         now, last = latest or (math.inf, -math.inf)
         gaps = [later - earlier for (earlier, _), (later, _) in pairwise(history)]
         self._delay = min(self._delay, now - last)
-        patience = 2 * median_low(gaps or [_DEFAULT_INTERVAL]) + _SCRAPE_SECONDS + self._delay
+        interval = median_low(gaps or [_DEFAULT_INTERVAL])
+        patience = 2 * interval + _SCRAPE_SECONDS + self._delay
         recent = [(moment, value) for moment, value in history if moment <= last][-2:]
         succeeded = max((moment for moment, value in recent if value == 1), default=-math.inf)
         return _Target(
             job=job,
             scraped=asked - (now - succeeded),
+            interval=interval,
+            skew=now - asked,
             patience=patience,
             has_missed=bool(recent) and recent[-1][1] != 1,
             is_down=succeeded == -math.inf or now - last > patience,

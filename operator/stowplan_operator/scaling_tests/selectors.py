@@ -3,14 +3,25 @@
 from __future__ import annotations
 
 import json
+import re
 from collections.abc import Collection, Mapping, Sequence
 from dataclasses import dataclass
+from itertools import pairwise
 from typing import Final
 
 import promql_parser
-from promql_parser import Expr, MatchOp, VectorSelector
+from promql_parser import Expr, MatchOp, MatrixSelector, VectorSelector
 
 _OPERATORS: Final = ((MatchOp.Equal, "="), (MatchOp.NotEqual, "!="), (MatchOp.Re, "=~"), (MatchOp.NotRe, "!~"))
+_RANGE: Final = re.compile(
+    r"""
+    "(\\.|[^"\\])*" | '(\\.|[^'\\])*' | `[^`]*` | \#.*  # Strings and comments may hold brackets.
+    | \[ \s* (?P<range>[\w.]+) \s* (: \s* (?P<step>[\w.]*) \s*)? \] (?! \s* (offset|@))
+    """,
+    re.VERBOSE | re.IGNORECASE,
+)
+_DEFAULT_STEP: Final = "1m"
+"""A subquery without a step has the server's evaluation interval, and this is Prometheus' default."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -42,7 +53,7 @@ class Selector:
         return Selector(self.name, tuple(each for each in self.matchers if each.label in {"__name__", *labels}))
 
 
-def selectors_of(query: str) -> list[Selector] | None:
+def selectors_of(query: str, *, in_ranges: bool = True) -> list[Selector] | None:
     """Return the selectors that read the present, or None if the query cannot be parsed, as with MetricsQL."""
     nodes: list[Expr] = []
     try:
@@ -50,8 +61,10 @@ def selectors_of(query: str) -> list[Selector] | None:
     except ValueError:
         return None
     selectors = []
-    for node in nodes:
-        if isinstance(node, VectorSelector) and not node.offset:
+    # The walk visits a range just before its selector.
+    for previous, node in pairwise([None, *nodes]):
+        is_wanted = in_ranges or not isinstance(previous, MatrixSelector)
+        if isinstance(node, VectorSelector) and not node.offset and is_wanted:
             for alternative in node.matchers.or_matchers or [[]]:
                 matchers = list(map(_matcher, [*node.matchers.matchers, *alternative]))
                 selectors.append(_selector(node.name or "", matchers))
@@ -69,6 +82,32 @@ def _selector(name: str, matchers: Sequence[Matcher]) -> Selector:
 def _matcher(parsed: promql_parser.Matcher) -> Matcher:
     operator = next(text for known, text in _OPERATORS if known == parsed.op)
     return Matcher(parsed.name, operator, parsed.value)
+
+
+def with_ranges_cut(query: str, seconds: float, lookback: float = 0) -> str:
+    """Return a query whose ranges hold only the last `seconds`. A subquery's steps see samples `lookback` old."""
+
+    # The parser cannot write a query back, as it does not escape strings.
+    def cut(found: re.Match[str]) -> str:
+        if found["range"] is None:
+            return found[0]
+        length = _seconds(found["range"])
+        if found["step"] is None:
+            return found[0] if length <= seconds else f"[{max(int(seconds), 1)}s]"
+        if length + _seconds(found["step"] or _DEFAULT_STEP) + lookback <= seconds:
+            return found[0]
+        # The last of a subquery's own steps may be older than the last scrape, so the cut one has finer steps.
+        kept = max(int(min(length, seconds - lookback)), 1)
+        return f"[{kept}s:{kept // 100 + 1}s]"
+
+    return _RANGE.sub(cut, query)
+
+
+def _seconds(duration: str) -> float:
+    try:
+        return promql_parser.parse_duration(duration).total_seconds()
+    except ValueError:
+        return 0
 
 
 def missing_matchers(query: str, labels: Mapping[str, str]) -> list[Matcher]:
