@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import json
 from collections.abc import Iterator
 from dataclasses import dataclass, field
 from typing import Any
@@ -32,12 +33,53 @@ class Touched:
         return sorted(name for name in fields if name.partition(".")[0] not in {"apiVersion", "status"})
 
     def other_managers(self, now: Object) -> list[Object]:
-        """Return the object's managedFields without those of the test."""
+        """Return the object's managedFields without the test. What it put back returns to its earlier managers."""
         others = _other_managers(now)
-        if others and not self.is_put_back:
-            return others
-        # Without any entry, the next apply would conflict with "before-first-apply". So the earlier managers return.
-        return _other_managers(self.before) + others
+        if not others or self.is_put_back:
+            # Without any entry, the next apply would conflict with "before-first-apply". So the earlier ones return.
+            return _other_managers(self.before) + others
+        taken: Object = {}
+        for entry in entries(now["metadata"], "managedFields"):
+            if entry.get("manager") == MANAGER:
+                taken = _union(taken, at(entry, "fieldsV1"))
+        managers = {_identity(entry): entry for entry in others}
+        for earlier in _other_managers(self.before):
+            if restored := _restored(at(earlier, "fieldsV1"), taken, self.before, now):
+                entry = managers.get(_identity(earlier), earlier | {"fieldsV1": {}})
+                managers[_identity(earlier)] = entry | {"fieldsV1": _union(at(entry, "fieldsV1"), restored)}
+        return list(managers.values())
+
+
+def _identity(entry: Object) -> tuple[str | None, ...]:
+    """Return what tells entries of managedFields apart. An applier has one entry for all API versions."""
+    version = entry.get("apiVersion") if entry.get("operation") == "Update" else None
+    return entry.get("manager"), entry.get("operation"), entry.get("subresource"), version
+
+
+def _union(fields: Object, more: Object) -> Object:
+    return fields | {key: _union(fields.get(key, {}), below) for key, below in more.items()}
+
+
+def _restored(owned: Object, taken: Object, before: Any, now: Any) -> Object:
+    """Return the fields that are in both sets, and have their earlier value. The sets are in the format FieldsV1."""
+    restored = {}
+    for key in owned.keys() & taken.keys():
+        earlier, present = _child(before, key), _child(now, key)
+        if below := _restored(owned[key], taken[key], earlier, present):
+            restored[key] = below
+        elif not owned[key] and earlier == present:
+            restored[key] = {}
+    return restored
+
+
+def _child(value: Any, key: str) -> Any:
+    """Return the field or list item that a key of FieldsV1 names. Other keys only say that something exists."""
+    kind, _, name = key.partition(":")
+    if kind == "f":
+        return at(value).get(name)
+    if kind == "k":
+        return next((item for item in value or () if json.loads(name).items() <= item.items()), None)
+    return None
 
 
 def _other_managers(item: Object) -> list[Object]:
