@@ -81,6 +81,8 @@ def cluster():
     add(cluster, "healthy", [Life()] * 5)
     add(cluster, "down", replaced(300))
     add(cluster, "down-twice", [Life(deleted=600), Life(600, 840, 1200), Life(1200, 1320)])
+    add(cluster, "only-available", replaced(300))
+    cluster.lines[-1] = cluster.lines[-1].replace("_replicas_ready", "_replicas_available")
     add(cluster, "db-down", replaced(360), "StatefulSet")
     add(cluster, "moved", replaced(240))
     add(cluster, "moved-before-gap", replaced(120, at=2640))
@@ -139,6 +141,7 @@ def test_outages_are_named_but_no_release_start_from_zero_or_gap(report):
     assert evidence(report, "recorded-outages", "seconds", "at") == {
         "down": (300, "08:10 UTC on 2026-01-05"),
         "down-twice": (360, "08:10 UTC on 2026-01-05"),
+        "only-available": (300, "08:10 UTC on 2026-01-05"),
         "db-down": (360, "08:10 UTC on 2026-01-05"),
         "rollout-down": (360, "08:10 UTC on 2026-01-05"),
         "badly-released": (660, "08:10 UTC on 2026-01-05"),
@@ -172,6 +175,13 @@ def test_the_operator_s_status_has_the_same_findings(report):
 
 def test_scraped_ready_replicas_are_not_called_missing(cluster, history):
     assert b"were not checked" not in files_of(cluster, history)["simulation.yaml"]
+
+
+def test_available_replicas_stand_in_for_ready_ones(url, history):
+    query = Queries({"deployment": "only-available"}).last(300)[Signal.PRESENT]
+    with Client(direct_endpoint(url, Credentials())) as client:
+        present = client.over(query, history.times[-1:], history.step)
+    assert [series.label("series") for series in present] == ["kube_deployment_status_replicas_ready"]
 
 
 def test_a_healthy_workload_adds_nothing_to_the_answer_of_the_query(history):
