@@ -9,6 +9,7 @@ from stowplan_autoscaling.loading.load import load_simulation
 from stowplan_autoscaling.loading.owners import dig
 from stowplan_autoscaling.prices.generic import inferred
 from stowplan_autoscaling.prices.reservations import NodeSettings, capacity_of
+from stowplan_operator.snapshot.redaction import redact
 from support.eks_dump import stored, workload
 from support.faults import labelled
 from support.migrations import LABELS, OWN, migrate, node_group, protected, without_requests
@@ -210,3 +211,78 @@ def test_a_refused_pod_does_not_cost_the_others_their_node(tmp_path, selector, p
     cluster.deployment("web", 3).deployment("api", 3, nodeSelector={"agentpool": "web"})
     changed = [workload("Deployment", "api", 3, nodeSelector=selector)] if selector else []
     assert start_of(tmp_path, cluster, changed) == ("member", pending)
+
+
+BOOT_DISK = "cloud.google.com/gke-boot-disk"
+CONFIDENTIAL = "cloud.google.com/gke-confidential-nodes-instance-type"
+
+
+@pytest.mark.parametrize(
+    ("cloud", "label", "value", "field", "written"),
+    [
+        ("azure", "kubernetes.azure.com/fips_enabled", "true", "fipsMode", "FIPS"),
+        ("azure", "kubernetes.azure.com/fips_enabled", "false", "fipsMode", None),
+        ("azure", "kubernetes.azure.com/os-sku", "AzureLinux", "imageFamily", "AzureLinux"),
+        ("azure", "kubernetes.azure.com/artifactstreaming-enabled", "true", "artifactStreaming", {"enabled": True}),
+        ("gcp", CONFIDENTIAL, "SEV", "confidentialInstanceType", "SEV"),
+        ("gcp", "cloud.google.com/gke-gpu-driver-version", "latest", "gpuDriverVersion", "latest"),
+    ],
+)
+def test_the_node_class_keeps_what_the_labels_of_a_snapshot_say(tmp_path, cloud, label, value, field, written):
+    cluster = labelled(node_group(cloud), {label: value})
+    cluster.items = list(map(redact, cluster.items))
+    assert migrate(tmp_path, cluster)[1]["spec"].get(field) == written
+
+
+@pytest.mark.parametrize(
+    ("labels", "category", "families"),
+    [
+        ({TYPE: "n1-standard-4", BOOT_DISK: "pd-ssd"}, "pd-ssd", "e2 n1 n2 n2d t2a t2d"),
+        ({TYPE: "e2-standard-4", BOOT_DISK: ""}, "pd-balanced", "e2 n2 n2d t2a t2d"),
+        ({TYPE: "n4-standard-4", BOOT_DISK: ""}, "hyperdisk-balanced", "c4 c4a n4"),
+        ({TYPE: "c3-standard-4", BOOT_DISK: "hyperdisk-balanced"}, "hyperdisk-balanced", "c3 c4 c4a n4"),
+        ({TYPE: "n2d-standard-4", CONFIDENTIAL: "SEV"}, "pd-balanced", "n2d"),
+    ],
+)
+def test_a_gke_pool_allows_the_series_that_take_its_boot_disk(tmp_path, labels, category, families):
+    pool, node_class, _ = migrate(tmp_path, labelled(node_group("gcp", disk="0"), labels))
+    assert node_class["spec"]["disks"] == [{"boot": True, "category": category, "sizeGiB": 100}]
+    assert requirements(pool)["karpenter.k8s.gcp/instance-family"] == families.split()
+    assert requirements(pool)["karpenter.k8s.gcp/instance-shape"] == ["medium", "micro", "small"]
+
+
+def gke_group(instance_type, device=""):
+    cluster = labelled(node_group("gcp"), {TYPE: instance_type})
+    for node in cluster.items if device else ():
+        node["status"]["capacity"][device] = "1"
+    return cluster
+
+
+@pytest.mark.parametrize(
+    ("name", "device", "lacking"),
+    [
+        ("n1-standard-4", "nvidia.com/gpu", "attached GPUs"),
+        ("ct5lp-hightpu-1t", "google.com/tpu", "TPUs"),
+        ("g2-custom-4-19456", "nvidia.com/gpu", "a custom machine type"),
+    ],
+)
+def test_a_group_that_the_provider_cannot_launch_is_refused(tmp_path, name, device, lacking):
+    with pytest.raises(InputError, match=f"node group web has {lacking}"):
+        migrate(tmp_path, gke_group(name, device))
+
+
+@pytest.mark.parametrize(
+    ("name", "device", "types"),
+    [("g2-standard-4", "nvidia.com/gpu", ["g2-standard-4"]), ("n2-custom-4-8192", "", None)],
+)
+def test_built_in_gpus_and_a_custom_type_that_nothing_needs_move(tmp_path, name, device, types):
+    assert requirements(migrate(tmp_path, gke_group(name, device))[0]).get(TYPE) == types
+
+
+def test_your_pool_may_replace_attached_gpus_but_not_ask_for_them(tmp_path):
+    pool, _, _ = migrate(tmp_path, gke_group("g2-standard-4", "nvidia.com/gpu"))
+    attached = gke_group("n1-standard-4", "nvidia.com/gpu").deployment("model", 3)
+    assert not migrate(tmp_path, attached, [pool])[2].get("gaps")
+    requirements(pool)[TYPE].append("n1-standard-4")
+    with pytest.raises(InputError, match="attached GPUs"):
+        migrate(tmp_path, attached, [pool])

@@ -2,16 +2,13 @@
 
 from __future__ import annotations
 
-from collections.abc import Mapping
 from typing import Final
 
 from .aws import AWS
 from .azure import AZURE
 from .gcp import GCP
 from .other import KOPS_GROUP, OTHERS, UNKNOWN, UNMANAGED, USUAL_SPOT_LABELS, VIRTUAL_KUBELET, VIRTUAL_NODE_ROLE
-from .records import Cloud, Label, NodeClassKind, Service
-
-Labels = Mapping[str, str]
+from .records import Cloud, Label, Labels, NodeClassKind, Service
 
 CLOUDS: Final = [AWS, AZURE, GCP, *OTHERS]
 

@@ -4,11 +4,12 @@ from __future__ import annotations
 
 import math
 import re
+from collections.abc import Sequence
 from typing import Final
 
 from stowplan_autoscaling.kernel import MINUTE
 
-from .records import Cloud, KarpenterProvider, NodeClassKind, Object, Service, Upgrades
+from .records import Cloud, KarpenterProvider, Labels, NodeClassKind, Object, Service, Upgrades
 
 FARGATE: Final = ("eks.amazonaws.com/compute-type", "fargate")
 AUTO_MODE: Final = ("eks.amazonaws.com/compute-type", "auto")
@@ -41,7 +42,7 @@ def _new_node_labels(_instance_type: str, is_spot: bool) -> dict[str, str]:
     return {_CAPACITY_TYPE: "SPOT" if is_spot else "ON_DEMAND"}
 
 
-def _ec2_class(image: str, disk: float) -> Object:
+def _ec2_class(image: str, disk: float, _labels: Labels) -> Object:
     family, device = "al2023", "/dev/xvda"
     if "Bottlerocket" in image:
         family, device = "bottlerocket", "/dev/xvdb"
@@ -56,10 +57,18 @@ def _ec2_class(image: str, disk: float) -> Object:
     return spec
 
 
+def _general_purpose(_nodes: Sequence[Labels]) -> list[Object]:
+    return [
+        {"key": "karpenter.k8s.aws/instance-category", "operator": "In", "values": ["c", "m", "r"]},
+        {"key": "karpenter.k8s.aws/instance-generation", "operator": "Gt", "values": ["2"]},
+    ]
+
+
 EKS: Final = Service(
     name="EKS",
     group_label=_GROUP,
     upgrades=Upgrades(
+        sequence="EKS launches spare nodes first, and waits 1 min after each drain",
         spares_per_zone=2,
         outdated_taint=(_GROUP, "unschedulable"),
         needs_empty_node=True,
@@ -84,10 +93,7 @@ AWS: Final = Cloud(
     karpenter=KarpenterProvider(
         node_class=EC2_NODE_CLASS,
         class_spec=_ec2_class,
-        general_purpose=(
-            {"key": "karpenter.k8s.aws/instance-category", "operator": "In", "values": ["c", "m", "r"]},
-            {"key": "karpenter.k8s.aws/instance-generation", "operator": "Gt", "values": ["2"]},
-        ),
+        general_purpose=_general_purpose,
         local_disks=re.compile(r"(i[ms]?|d|h)\d.*|[a-z]+\d+[a-z]*d[a-z]*\..*"),
         limits_pods_by_type=True,
         systems=("linux", "windows"),

@@ -4,11 +4,12 @@ from __future__ import annotations
 
 import math
 import re
+from collections.abc import Sequence
 from typing import Final
 
 from stowplan_autoscaling.kernel import MINUTE
 
-from .records import Cloud, KarpenterProvider, NodeClassKind, Object, Service, Upgrades
+from .records import Cloud, KarpenterProvider, Labels, NodeClassKind, Object, Service, Upgrades
 
 AKS_NODE_CLASS: Final = NodeClassKind(
     "AKSNodeClass",
@@ -40,12 +41,21 @@ def _new_node_labels(_instance_type: str, is_spot: bool) -> dict[str, str]:
     return dict([_SPOT]) if is_spot else {}
 
 
-def _aks_class(image: str, disk: float) -> Object:
-    spec: Object = {"imageFamily": "AzureLinux" if re.search("Azure Linux|Mariner", image) else "Ubuntu"}
+def _aks_class(image: str, disk: float, labels: Labels) -> Object:
+    system = labels.get("kubernetes.azure.com/os-sku") or image
+    spec: Object = {"imageFamily": "AzureLinux" if re.search("Azure ?Linux|Mariner", system) else "Ubuntu"}
+    if labels.get("kubernetes.azure.com/fips_enabled") == "true":
+        spec["fipsMode"] = "FIPS"
+    if labels.get("kubernetes.azure.com/artifactstreaming-enabled") == "true":
+        spec["artifactStreaming"] = {"enabled": True}
     if disk:
         # Ubuntu nodes with a disk of 128 GB report 129886128Ki, just under 124 GiB.
         spec["osDiskSizeGB"] = min(max(math.ceil(disk * 128 / 124), 30), 2048)
     return spec
+
+
+def _general_purpose(_nodes: Sequence[Labels]) -> list[Object]:
+    return [{"key": "karpenter.azure.com/sku-family", "operator": "In", "values": ["D", "E", "F"]}]
 
 
 AKS: Final = Service(
@@ -71,12 +81,13 @@ AZURE: Final = Cloud(
         node_class=AKS_NODE_CLASS,
         class_spec=_aks_class,
         pod_limit_path=("maxPods",),
-        general_purpose=({"key": "karpenter.azure.com/sku-family", "operator": "In", "values": ["D", "E", "F"]},),
+        general_purpose=_general_purpose,
         local_disks=re.compile(r"Standard_L\d.*"),
         restricted=re.compile(
             r"agentpool|storageprofile|storagetier|accelerator"
             r"|(?!kubernetes\.azure\.com/(mode|scalesetpriority|priority|fips_enabled|os-sku|cluster|sku-cpu|sku-memory"
             r"|ebpf-dataplane|ebpf-host-routing|network-policy|hostedvm)$)[^/]*kubernetes\.azure\.com/.*"
         ),
+        class_comment="# A class with fipsMode needs node auto-provisioning. Self-hosted Karpenter lacks its images.\n",
     ),
 )

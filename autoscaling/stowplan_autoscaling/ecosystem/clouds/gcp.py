@@ -4,11 +4,12 @@ from __future__ import annotations
 
 import math
 import re
+from collections.abc import Collection, Sequence
 from typing import Final
 
 from stowplan_autoscaling.kernel import MINUTE, SECOND
 
-from .records import Cloud, KarpenterProvider, NodeClassKind, Object, Service, Upgrades
+from .records import Cloud, KarpenterProvider, Labels, NodeClassKind, Object, Service, Upgrades
 
 MACHINE_FAMILY: Final = "cloud.google.com/machine-family"
 ACCELERATOR: Final = "cloud.google.com/gke-accelerator"
@@ -22,6 +23,7 @@ GCE_NODE_CLASS: Final = NodeClassKind(
 )
 
 _SPOT: Final = "cloud.google.com/gke-spot"
+_CONFIDENTIAL: Final = "cloud.google.com/gke-confidential-nodes-instance-type"
 
 
 def _new_node_labels(instance_type: str, is_spot: bool) -> dict[str, str]:
@@ -34,20 +36,63 @@ def _new_node_labels(instance_type: str, is_spot: bool) -> dict[str, str]:
     return labels
 
 
-def _gce_class(image: str, disk: float) -> Object:
+def _family(labels: Labels) -> str:
+    return labels.get(MACHINE_FAMILY) or labels.get("node.kubernetes.io/instance-type", "").partition("-")[0]
+
+
+def _boot_disk(labels: Labels) -> str:
+    """Return the type of a node's boot disk. Machine series from the fourth generation on boot from Hyperdisk."""
+    usual = "hyperdisk-balanced" if re.match("[a-z][4-9]", _family(labels)) else "pd-balanced"
+    return labels.get("cloud.google.com/gke-boot-disk") or usual
+
+
+def _gce_class(image: str, disk: float, labels: Labels) -> Object:
     family = "Ubuntu2404" if "Ubuntu" in image else "ContainerOptimizedOS"
-    spec: Object = {"imageSelectorTerms": [{"family": family, "version": "latest"}]}
-    if disk:
-        # Nodes with the default disk of 100 GiB report 98831908Ki, just under 94.3 GiB.
-        spec["disks"] = [{"boot": True, "sizeGiB": max(math.ceil(disk * 100 / 94.3), 10)}]
+    # Nodes with the default disk of 100 GiB report 98831908Ki, just under 94.3 GiB.
+    size = max(math.ceil(disk * 100 / 94.3), 10) if disk else 100
+    spec: Object = {
+        "imageSelectorTerms": [{"family": family, "version": "latest"}],
+        "disks": [{"boot": True, "category": _boot_disk(labels), "sizeGiB": size}],
+    }
+    if labels.get(_CONFIDENTIAL) in {"SEV", "SEV_SNP", "TDX"}:
+        spec["confidentialInstanceType"] = labels[_CONFIDENTIAL]
+    if (driver := labels.get("cloud.google.com/gke-gpu-driver-version")) in {"latest", "disabled"}:
+        spec["gpuDriverVersion"] = driver
     return spec
+
+
+def _general_purpose(nodes: Sequence[Labels]) -> list[Object]:
+    """Allow the nodes' own machine series and others that take their boot disk, but no shared cores."""
+    families = set(filter(None, map(_family, nodes)))
+    if _CONFIDENTIAL not in nodes[0] or not families:
+        is_hyperdisk = _boot_disk(nodes[0]).startswith("hyperdisk")
+        families.update(("c4", "c4a", "n4") if is_hyperdisk else ("e2", "n2", "n2d", "t2a", "t2d"))
+    return [
+        {"key": "karpenter.k8s.gcp/instance-family", "operator": "In", "values": sorted(families)},
+        {"key": "karpenter.k8s.gcp/instance-shape", "operator": "NotIn", "values": ["medium", "micro", "small"]},
+    ]
+
+
+def _lacks(instance_type: str, resources: Collection[str]) -> str:
+    """Name what version 0.5.0 cannot launch. It knows only the predefined machine types, with their built-in GPUs."""
+    if "google.com/tpu" in resources:
+        return "TPUs"
+    if "nvidia.com/gpu" in resources and instance_type.startswith(("n1-", "custom-")):
+        return "attached GPUs"
+    return "a custom machine type" if "custom-" in instance_type else ""
 
 
 GKE: Final = Service(
     name="GKE",
     group_label="cloud.google.com/gke-nodepool",
     other_labels=(_SPOT, "karpenter.k8s.gcp/gcenodeclass"),
-    upgrades=Upgrades(is_by_zone=True, waits_for_spot=False, drain_limit=60 * MINUTE, evicts_by_force=True),
+    upgrades=Upgrades(
+        sequence="GKE launches a surge node before each drain, one zone at a time",
+        is_by_zone=True,
+        waits_for_spot=False,
+        drain_limit=60 * MINUTE,
+        evicts_by_force=True,
+    ),
     spot_shutdown=15 * SECOND,
     autoscaler_flags={"skip-nodes-with-local-storage": "false"},
     has_group_per_zone=True,
@@ -66,6 +111,8 @@ GCP: Final = Cloud(
     karpenter=KarpenterProvider(
         node_class=GCE_NODE_CLASS,
         class_spec=_gce_class,
+        general_purpose=_general_purpose,
+        lacks=_lacks,
         pod_limit_path=("kubeletConfiguration", "maxPods"),
         local_disks=re.compile(r"z\d.*|.*lssd"),
     ),

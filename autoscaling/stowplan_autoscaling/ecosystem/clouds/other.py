@@ -2,9 +2,12 @@
 
 from __future__ import annotations
 
-from typing import Final
+from typing import TYPE_CHECKING, Final
 
 from .records import Cloud, Service
+
+if TYPE_CHECKING:
+    from stowplan_scheduler.objects import ObjectMeta
 
 OTHERS: Final = (
     Cloud(name="openstack", title="OpenStack", id_prefix="openstack:"),
@@ -16,9 +19,16 @@ OTHERS: Final = (
 UNKNOWN: Final = Cloud(name="", title="an unknown cloud")
 UNMANAGED: Final = Service()
 
+OPENSHIFT_NODE: Final = "node.openshift.io/os_id"
+"""OpenShift upgrades a node with this label in place, without a surge node."""
 KOPS_GROUP: Final = "kops.k8s.io/instancegroup"
 USUAL_SPOT_LABELS: Final = (("node.kubernetes.io/lifecycle", "spot"), ("node-lifecycle", "spot"))
 """Users give these to the spot nodes of groups that they manage themselves."""
 VIRTUAL_KUBELET: Final = ("type", "virtual-kubelet")
 VIRTUAL_NODE_ROLE: Final = "node-role.kubernetes.io/virtual-node"
 """The virtual nodes of Oracle Cloud have this label."""
+
+
+def is_guard_pod(pod: ObjectMeta) -> bool:
+    """Return whether a pod is one that an operator of OpenShift keeps on each control plane node, without owning it."""
+    return pod.namespace.startswith("openshift-") and "-guard-" in pod.name and pod.labels.get("app") == "guard"

@@ -3,22 +3,29 @@
 from __future__ import annotations
 
 import re
-from collections.abc import Callable, Mapping
+from collections.abc import Callable, Collection, Mapping, Sequence
 from dataclasses import dataclass, field
 from typing import Any, NamedTuple
 
 Object = dict[str, Any]
 Label = tuple[str, str]
+Labels = Mapping[str, str]
 
 
 def _no_labels(_instance_type: str, _is_spot: bool) -> dict[str, str]:
     return {}
 
 
+def _lacks_nothing(_instance_type: str, _resources: Collection[str]) -> str:
+    return ""
+
+
 @dataclass(frozen=True, slots=True, kw_only=True)
 class Upgrades:
     """How a managed service replaces the nodes of a group by default. Times are in nanoseconds."""
 
+    sequence: str = "a node is drained once its replacement is ready"
+    """This says in a clause how an upgrade with surge nodes goes."""
     is_by_zone: bool = False
     spares_per_zone: int = 0
     """An upgrade first launches up to this many nodes in each zone."""
@@ -84,10 +91,12 @@ class KarpenterProvider:
     """What a provider of Karpenter accepts. The restricted labels are those of its karpenter.sh_nodepools.yaml."""
 
     node_class: NodeClassKind
-    class_spec: Callable[[str, float], Object]
-    """This gets a node's OS image and the GiB of its file system, which are 0 if unknown."""
-    general_purpose: tuple[Object, ...] = ()
-    """These requirements select the general-purpose instance types."""
+    class_spec: Callable[[str, float, Labels], Object]
+    """This gets a node's OS image, the GiB of its file system, which are 0 if unknown, and its labels."""
+    general_purpose: Callable[[Sequence[Labels]], list[Object]]
+    """This returns the requirements that select general-purpose instance types, for nodes with these labels."""
+    lacks: Callable[[str, Collection[str]], str] = field(default=_lacks_nothing)
+    """This names what it cannot launch of a node with this instance type and these resources, if anything."""
     local_disks: re.Pattern[str]
     """This matches the names of instance types that are bought for their local disks."""
     restricted: re.Pattern[str] | None = None

@@ -172,7 +172,8 @@ _VPA: Final = {
 _NODE_CLASS: Final = _rules(
     placement="amiFamily amiSelectorTerms.alias blockDeviceMappings blockDeviceMappings.ebs.volumeSize "
     "ephemeralStorage.size instanceStorePolicy maxPods osDiskSizeGB disks.boot disks.sizeGiB",
-    as_recorded="imageFamily imageSelectorTerms kubelet kubeletConfiguration subnetSelectorTerms userData vnetSubnetID",
+    as_recorded="imageFamily imageSelectorTerms kubelet kubeletConfiguration subnetSelectorTerms userData vnetSubnetID "
+    "artifactStreaming confidentialInstanceType disks.category fipsMode gpuDriverVersion",
     # These change neither the size nor the zones of a node.
     drift="amiSelectorTerms associatePublicIPAddress blockDeviceMappings.ebs context detailedMonitoring "
     "ephemeralStorage.iops ephemeralStorage.kmsKeyID ephemeralStorage.throughput instanceProfile labels "
