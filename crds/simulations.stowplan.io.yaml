@@ -4186,7 +4186,7 @@ spec:
                       properties:
                         maxSurge:
                           description: 'Nodes that get a replacement before they are drained, at a time: a number or a percentage
-                            of each pool. Default from GKE''s surge upgrades.'
+                            of each pool. Unset: 1, but OpenShift restarts each node in place.'
                           anyOf:
                           - type: integer
                           - type: string

@@ -25,7 +25,7 @@ class GroupUpdate(NodeUpgrade):
         for name in self.old:
             if machines[name].pool.spec.max == 0:
                 set_unschedulable(self._world.server, name, unschedulable=True)
-        self.start(Upgrade(), None)
+        self.start(Upgrade.model_validate({"maxSurge": "1"}), None)
 
     def _launch(self, node: Node, machine: Machine | None) -> Steps:
         if machine is None:

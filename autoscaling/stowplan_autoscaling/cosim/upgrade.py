@@ -7,6 +7,7 @@ has what a managed service does differently. Where the service would give up, th
 
 from __future__ import annotations
 
+import dataclasses
 from collections import defaultdict, deque
 from collections.abc import Callable, Iterator, Sequence
 from itertools import zip_longest
@@ -17,15 +18,19 @@ from msgspec.structs import replace
 from stowplan_autoscaling.cluster.drain import RETRY, Drain
 from stowplan_autoscaling.cluster.int_or_percent import scaled_value
 from stowplan_autoscaling.cluster.kubelet.kubelets import EVICTED
+from stowplan_autoscaling.cluster.kubelet.termination import grace_period
 from stowplan_autoscaling.cluster.objects.nodes import Node
 from stowplan_autoscaling.ecosystem.clouds import group_of, is_serverless, service_of
+from stowplan_autoscaling.ecosystem.clouds.other import OPENSHIFT_NODE
 from stowplan_autoscaling.ecosystem.clouds.records import Service
 from stowplan_autoscaling.kernel import MINUTE, SECOND
+from stowplan_autoscaling.loading.pools.drain_timeouts import drain_timeouts
 from stowplan_autoscaling.loading.pools.members import offering_of
 from stowplan_autoscaling.supply.loops.karpenter_loop import KarpenterLoop
 from stowplan_autoscaling.supply.loops.node_taints import add_taint, set_unschedulable
 from stowplan_autoscaling.supply.machines import REPLACEMENT
 from stowplan_autoscaling.supply.pools import HOSTNAME_LABEL, SPOT
+from stowplan_autoscaling.text.durations import seconds
 from stowplan_scheduler.names import ZONE_LABEL
 from stowplan_scheduler.objects import NodeSpec, ObjectMeta, Taint
 from stowplan_scheduler.tolerations import NO_SCHEDULE, is_tolerated
@@ -35,6 +40,7 @@ from .observers.pods import DONE
 
 if TYPE_CHECKING:
     from stowplan_autoscaling.cluster.kubelet import Kubelets
+    from stowplan_autoscaling.cluster.pods import ClusterPod
     from stowplan_autoscaling.spec.faults import Upgrade
     from stowplan_autoscaling.supply.loops.base import SupplyLoop
     from stowplan_autoscaling.supply.machines import Machine
@@ -105,12 +111,17 @@ class NodeUpgrade:
         self._replacements: dict[str, bool] = {}
         """This says, by old node, whether the replacement that was launched for it is ready."""
         self._slots = 0
+        self._drifted: dict[str, str] = {}
+        """This has the NodePool of each old node that Karpenter replaces."""
+        self._drain_timeouts = drain_timeouts(world.simulation.written)
+        self.sequences: set[str] = set()
+        """These clauses say how the nodes are replaced."""
         self._evicted: set[str] = set()
         self.progressed = world.kernel.now
         self.overdue: set[str] = set()
         """A finished drain exceeded the time limit of these managed services."""
-        self.forced: set[str] = set()
-        """Pods of these workloads were deleted at the time limit of a drain."""
+        self.forced: dict[str, str] = {}
+        """Pods of these workloads were deleted at the time limit of a drain. Each has that limit in words."""
         self.may_return: set[str] = set()
         """These workloads tolerate the cordon of a node that has to become empty."""
         self.returned: set[str] = set()
@@ -128,13 +139,26 @@ class NodeUpgrade:
         self._world.server.observe(self._node_changed, "Node")
         self._book.listeners.append(self._pod_changed)
         self._world.event("UpgradeStarted", "Cluster", f"{len(self.old)} nodes are to be replaced")
+        if isinstance(loop, KarpenterLoop):
+            self._listen_to(loop)
         rolled: list[Node] = []
         for name in self.old:
             if isinstance(loop, KarpenterLoop) and name in self._machines:
+                self._drifted[name] = self._machines[name].pool.name
+                self.sequences.add("Karpenter replaces drifted nodes as fast as its budgets allow")
                 loop.outdate(name)
             else:
                 rolled.append(self._world.server.get("Node", name))
         self._follow(self._roll(rolled, spec))
+
+    def _listen_to(self, loop: KarpenterLoop) -> None:
+        earlier = loop.on_forced
+
+        def on_forced(pod: ClusterPod, pool: str) -> None:
+            earlier(pod, pool)
+            self._forced_by_karpenter(pod, pool)
+
+        loop.on_forced = on_forced
 
     def _node_changed(self, kind: str, old: Any, new: Any) -> None:
         if new is None and old.metadata.name in self.old:
@@ -142,10 +166,24 @@ class NodeUpgrade:
             self._world.recorder.clues.undrained |= dict.fromkeys(undrained, "tolerates-cordon")
             self._replaced(old.metadata.name)
 
-    def _pod_changed(self, life: PodLife, old: object, new: object) -> None:
+    def _pod_changed(self, life: PodLife, old: ClusterPod | None, new: ClusterPod | None) -> None:
+        if new is None and old is not None and life.node in self._drifted and self._was_cut_short(old):
+            self._forced_by_karpenter(old, self._drifted[life.node])
         if life.end == EVICTED and life.node in self.old and life.uid not in self._evicted:
             self._evicted.add(life.uid)
             self.progressed = self._world.kernel.now
+
+    def _was_cut_short(self, pod: ClusterPod) -> bool:
+        """Return whether a pod got less than its grace period, and needed all of that to stop."""
+        given, own = pod.metadata.deletion_grace_period_seconds, pod.spec.termination_grace_period_seconds
+        is_shortened = bool(given) and grace_period(given) < grace_period(own)
+        return is_shortened and pod.deleted is not None and self._world.kernel.now >= pod.deleted
+
+    def _forced_by_karpenter(self, pod: ClusterPod, pool: str) -> None:
+        if pod.spec.node_name in self._drifted:
+            workload = self._book.name_of(pod) or f"Pod {pod.key}"
+            self.forced[workload] = f"the terminationGracePeriod of NodePool {pool}"
+            self._world.recorder.clues.undrained[workload] = "evicted-by-force"
 
     def _replaced(self, name: str) -> None:
         self.old.pop(name, None)
@@ -173,8 +211,11 @@ class NodeUpgrade:
             service = service_of(pool[0].metadata.labels)
             surge, unavailable = (
                 scaled_value(text if "%" in text else int(text), len(pool), round_up=True)
-                for text in (spec.max_surge, spec.max_unavailable)
+                for text in (spec.max_surge or "1", spec.max_unavailable)
             )
+            if spec.max_surge is None and OPENSHIFT_NODE in pool[0].metadata.labels:
+                surge, unavailable = 0, max(unavailable, 1)
+            self.sequences.add(service.upgrades.sequence if surge else "a node is drained, and then starts anew")
             for batch in _grouped(pool, _zone_of) if service.upgrades.is_by_zone else [pool]:
                 yield from self._roll_batch(batch, service, surge, unavailable)
         self._is_rolling = False
@@ -229,7 +270,7 @@ class NodeUpgrade:
             if service.upgrades.waits_for_spot or not is_spot:
                 yield lambda: self._replacements[name]
         if is_drained:
-            yield from self._drain(name, service)
+            yield from self._drain(name, self._with_drain_timeout(name, service))
         else:
             set_unschedulable(server, name, unschedulable=True)
             yield self._after(self._world.spec.provider.spot.notice)
@@ -266,6 +307,15 @@ class NodeUpgrade:
 
     # ---- drains ------------------------------------------------------------------------------
 
+    def _with_drain_timeout(self, name: str, service: Service) -> Service:
+        """Return the service with the drain timeout that Cluster API has for a node, or for the rest of its group."""
+        peers = self._machines[name].pool.given if name in self._machines else ()
+        timeout = next(filter(None, map(self._drain_timeouts.get, (name, *peers))), None)
+        if timeout is None or service.upgrades.drain_limit is not None:
+            return service
+        upgrades = dataclasses.replace(service.upgrades, drain_limit=timeout, evicts_by_force=True)
+        return Service(name="Cluster API", upgrades=upgrades)
+
     def _drain(self, name: str, service: Service) -> Steps:
         """Drain a node. A drain that ends with an error, such as two budgets for one pod, starts again."""
         world, pods = self._world, self._world.server.all("Pod")
@@ -297,7 +347,8 @@ class NodeUpgrade:
                 break
         self.timed_drains -= service.upgrades.evicts_by_force
         if is_cut_short():
-            self.forced.update(self._delete_pods(name, "evicted-by-force"))
+            limit = f"{service.name}'s drain timeout of {seconds((service.upgrades.drain_limit or 0) / SECOND)}"
+            self.forced |= dict.fromkeys(sorted(self._delete_pods(name, "evicted-by-force")), limit)
         elif is_late():
             self.overdue.add(service.name)
 

@@ -174,6 +174,8 @@ def _time_to_normal(drill: DrillResult) -> str:
     if any(found.code in {"upgrade-blocked", "upgrade-timed-out"} for found in drill.findings):
         return "never"
     length = drill.recovery_seconds if drill.duration_seconds is None else drill.duration_seconds
+    if length and drill.is_at_least:
+        return f"at least {seconds(length)}"
     return "" if length is None else seconds(length) if length else "at once"
 
 

@@ -44,6 +44,7 @@ from .result import DRAIN, DrillResult, Fix
 from .runs import Outcome, Runs
 from .settings import Settings
 from .targets import critical_nodes, exposed
+from .upgrade_time import assumes_boot_time, time_notes, with_unread_hooks
 
 _LEAST_FACTOR: Final = 1.1
 _FIRST_FACTOR: Final = 4.0
@@ -79,6 +80,7 @@ class CandidateDrills:
         self._name = calm.trial.candidate["name"]
         self._nodes = calm.recovery.nodes
         self._exposed: tuple[str, ...] = ()
+        self._hooked: set[str] = set()
         self._seen: dict[str, list[Recovery]] = {}
 
     def with_focus(self, focus: Focus) -> CandidateDrills:
@@ -110,6 +112,7 @@ class CandidateDrills:
             *boot_time,
             *unseen_webhooks(self._loaded, harms),
             *wording.notes(short, self._seen, self._settings.factor),
+            *time_notes(self._loaded, self._seen.get("upgrade", ()), sorted(self._hooked)),
             *wording.of_needs(needs, self._exposed),
         ]
 
@@ -124,6 +127,11 @@ class CandidateDrills:
         if kind not in {"upgrade", "traffic"}:
             gaps = [*lost_control_plane(self._loaded, nodes, self._nodes), *gaps]
         drill = judged(kind, target, recovery, gaps, guessed_workloads(kind, self._loaded, recovery))
+        if kind == "upgrade":
+            hooked = with_unread_hooks(self._loaded, nodes)
+            self._hooked |= hooked
+            is_assumed = bool(hooked) or assumes_boot_time(self._loaded, recovery)
+            drill = _with(drill, is_at_least=is_assumed and drill.duration_seconds is not None)
         if is_drain:
             drill = as_drain(drill)
         return _with(drill, findings=tuple(respecting(each, self._loaded.needs) for each in drill.findings))

@@ -11,6 +11,7 @@ from msgspec.structs import replace
 from stowplan_autoscaling.ecosystem.clouds import service_named, services
 from stowplan_autoscaling.experiment.confidence.coverage import report_of
 from stowplan_autoscaling.experiment.judging.fault_rules import is_harm, is_redundant, status_of
+from stowplan_autoscaling.inputs.keys import Key
 from stowplan_autoscaling.kernel import MINUTE
 from stowplan_autoscaling.results.findings import finding
 from stowplan_autoscaling.results.findings.causes.traits import Trait
@@ -113,15 +114,20 @@ def _by_cause(blockers: Iterable[DrainBlocker]) -> dict[str, list[DrainBlocker]]
 def _blocked(recovery: Recovery, blockers: Sequence[DrainBlocker]) -> Iterator[Finding]:
     for cause, some in (_by_cause(blockers) or {"no-replacement": []}).items():
         objects = dict.fromkeys(each.object for each in some)
-        yield finding("upgrade-blocked", objects, cause=cause, nodes=recovery.old_nodes, detail="")
+        # The names of new nodes differ between runs, so those that are left are no objects to compare.
+        detail = some[0].detail if some else some_of(recovery.nodes_left, 2)
+        why = {"bound": detail, "pool": Key.parse(some[0].object).name} if cause == "pool-limit" else {"detail": detail}
+        yield finding("upgrade-blocked", objects, FindingCost(), cause=cause, nodes=recovery.old_nodes, **why)
 
 
 def _forced(recovery: Recovery) -> Iterator[Finding]:
     groups = _by_cause(each for each in recovery.blockers if each.workload in recovery.forced)
+    limits = recovery.forced_after
     for cause, some in groups.items():
-        yield finding("upgrade-forced", dict.fromkeys(each.object for each in some), cause=cause, detail="")
+        objects = dict.fromkeys(each.object for each in some)
+        yield finding("upgrade-forced", objects, cause=cause, detail="", said=limits.get(some[0].workload, ""))
     if not groups:
-        yield finding("upgrade-forced", recovery.forced, cause="slow-stop")
+        yield finding("upgrade-forced", recovery.forced, cause="slow-stop", said=limits.get(recovery.forced[0], ""))
 
 
 def _has_timed_out(recovery: Recovery) -> bool:

@@ -74,8 +74,8 @@ class DrillResult(ReportPart, frozen=True, kw_only=True):
 
     `target` is the zone or node. `workloads` names those that were harmed or that block, and `harms` has the figures.
     `duration_seconds` is the length of an upgrade that ends, and `recovery_seconds` the time until all replicas are
-    back. `headroom` is the largest factor that was served; `is_at_least` says that no larger one was tried. `run` is
-    the folder of the run, and `timeline` counts from its fault.
+    back. `headroom` is the largest factor that was served; `is_at_least` says that no larger one was tried, or that
+    the duration rests on assumed times. `run` is the folder of the run, and `timeline` counts from its fault.
     """
 
     kind: str

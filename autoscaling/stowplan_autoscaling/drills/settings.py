@@ -22,7 +22,8 @@ class Settings:
     candidates: Sequence[str] | None = None
     factor: float | None = None
     ramp: int = 10 * MINUTE
-    max_surge: str = "1"
+    max_surge: str | None = None
+    """By default an upgrade has one surge node, and on OpenShift none."""
     max_unavailable: str = "0"
     seeds: int = 1
     tries_fixes: bool = True

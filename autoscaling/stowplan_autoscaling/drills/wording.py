@@ -55,12 +55,12 @@ def summary(drill: DrillResult, currency: str, separator: str = "; ") -> str:
     elif any(each.code == "upgrade-timed-out" for each in drill.findings):
         parts.append("EKS gives up, because a drain takes over 15 min")
     elif drill.duration_seconds is not None:
-        length = f"takes {seconds(drill.duration_seconds)}"
+        length = f"takes {'at least ' * drill.is_at_least}{seconds(drill.duration_seconds)}"
         parts.append(f"{length}, without downtime" if is_unharmed else length)
     elif drill.judged_as == "upgrade" and not parts:
         parts.append("not finished")
     if any(each.code == "upgrade-forced" for each in drill.findings):
-        parts.append("GKE evicts by force after 1 h")
+        parts.append("pods are deleted by force")
     if gone:
         parts.append(
             f"{counted(sum(each.missing for each in drill.harms), 'replica')} of {short_names(gone, 1)} not back"

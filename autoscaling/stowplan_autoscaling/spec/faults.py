@@ -40,10 +40,10 @@ class SpotLost(Part):
 class Upgrade(Part):
     """Every ready node is replaced. Karpenter's nodes drift; the others are drained in a rolling upgrade."""
 
-    max_surge: AmountText = option(
-        "1",
-        "Nodes that get a replacement before they are drained, at a time: a number or a percentage of each pool.",
-        source="GKE's surge upgrades",
+    max_surge: AmountText | None = option(
+        None,
+        "Nodes that get a replacement before they are drained, at a time: a number or a percentage of each pool. "
+        "Unset: 1, but OpenShift restarts each node in place.",
     )
     max_unavailable: AmountText = option(
         "0",
@@ -54,10 +54,11 @@ class Upgrade(Part):
 
     @model_validator(mode="after")
     def _check(self) -> Upgrade:
-        for name, text in (("maxSurge", self.max_surge), ("maxUnavailable", self.max_unavailable)):
+        surge = "1" if self.max_surge is None else self.max_surge
+        for name, text in (("maxSurge", surge), ("maxUnavailable", self.max_unavailable)):
             if not re.fullmatch(r"[0-9]{1,5}|(100|[0-9]{1,2})%", text):
                 raise problem(f"{name}: must be a number or a percentage such as 3 or 10%")
-        if not any(int(text.rstrip("%")) for text in (self.max_surge, self.max_unavailable)):
+        if not any(int(text.rstrip("%")) for text in (surge, self.max_unavailable)):
             raise problem("maxSurge and maxUnavailable must not both be 0")
         return self
 

@@ -27,8 +27,8 @@ _OF_DRILLS = ("nodes", "drains", "factor", "ramp", "max_surge", "max_unavailable
 _OF_CHANGE = ("files", "base", "sets", "patches", "namespace", "migrate", "scheduler_for")
 
 
-def _nodes(ctx: click.Context, param: click.Parameter, value: str) -> str:
-    if not re.fullmatch(r"[0-9]{1,5}|(100|[0-9]{1,2})%", value):
+def _nodes(ctx: click.Context, param: click.Parameter, value: str | None) -> str | None:
+    if value is not None and not re.fullmatch(r"[0-9]{1,5}|(100|[0-9]{1,2})%", value):
         raise click.BadParameter(f'"{value}" must be a number or a percentage such as 3 or 10%', ctx, param)
     return value
 
@@ -82,8 +82,9 @@ def _ramp(ctx: click.Context, param: click.Parameter, value: str) -> int:
 )  # fmt: skip
 @click.option("--drain", "drains", is_flag=True, help="node: drain each node, as kubectl does, instead of losing it.")
 @click.option(
-    "--max-surge", default="1", show_default=True, callback=_nodes, metavar="NODES",
-    help="upgrade: nodes that get a replacement before they are drained, at a time. Karpenter follows its budgets.",
+    "--max-surge", callback=_nodes, metavar="NODES",
+    help="upgrade: nodes that get a replacement before they are drained, at a time. Karpenter follows its budgets. "
+    "Default: 1, and none on OpenShift.",
 )  # fmt: skip
 @click.option(
     "--max-unavailable", default="0", show_default=True, callback=_nodes, metavar="NODES",
@@ -148,7 +149,7 @@ def drill(ctx: click.Context, /, **options: Any) -> None:
       2  the input or the arguments cannot be used
       3  a result is one that --fail-on names
     """  # noqa: D301 - click looks for the character \b
-    if not any(int(options[name].rstrip("%")) for name in ("max_surge", "max_unavailable")):
+    if not any(int((options[name] or "1").rstrip("%")) for name in ("max_surge", "max_unavailable")):
         raise click.UsageError("--max-surge and --max-unavailable must not both be 0", ctx)
     if options["nodes"] or options["drains"]:
         options["kinds"] = options["kinds"] or ("node",)

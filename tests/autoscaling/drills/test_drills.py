@@ -145,7 +145,7 @@ def test_falling_back_to_on_demand_costs_more(rehearse):
             "disruption-budget",
             True,
         ),
-        (Cluster(karpenter=["on-demand"], limits={"cpu": 8}).deployment("web", 6, "1500m"), "no-replacement", False),
+        (Cluster(karpenter=["on-demand"], limits={"cpu": 8}).deployment("web", 6, "1500m"), "pool-limit", True),
     ],
 )
 def test_what_blocks_an_upgrade(rehearse, cluster, cause, is_confirmed):
@@ -413,3 +413,10 @@ def test_another_rule_of_admission_is_not_taken_for_a_quota(rehearse):
     drill = rehearse(cluster, "node").drills[0]
     assert causes(drill) == [("drill-not-recovered", "not-created")]
     assert "from 200m to 500m in LimitRange shop/bounds" in confirmed(drill)[0]
+
+
+@pytest.mark.parametrize(("spec", "is_at_least"), [({}, True), ({"provider": {"boot": {"median": "3m"}}}, False)])
+def test_the_length_of_an_upgrade_is_a_lower_bound_while_the_boot_time_is_assumed(rehearse, spec, is_at_least):
+    report = rehearse(Cluster(1).deployment("web", 2).budget("web", maxUnavailable=1), "upgrade", spec)
+    assert report.drills[0].summary.startswith("takes at least") == is_at_least
+    assert any("a node is drained once its replacement is ready" in note for note in report.notes)

@@ -70,6 +70,9 @@ class ContainerModel:
     pull_policy: str | None = None
     """imagePullPolicy; None: the API server's default, Always for the tag "latest" and IfNotPresent for others."""
 
+    pre_stop: int = 0
+    """The nanoseconds that its preStop hook sleeps before SIGTERM; cut off by the grace period."""
+
     def __post_init__(self) -> None:
         if not 0 <= self.failure_share <= 1:
             raise ValueError(f"failure_share: {self.failure_share!r}: must be from 0 to 1")

@@ -1,4 +1,4 @@
-"""How the containers of one pod are stopped: SIGTERM, a grace period, SIGKILL, and in which order.
+"""How the containers of one pod are stopped: a preStop sleep, SIGTERM, a grace period, SIGKILL, and in which order.
 
 Follows killContainersWithSyncResult and killContainer (pkg/kubelet/kuberuntime/kuberuntime_container.go) of Kubernetes
 v1.37.2.
@@ -47,15 +47,18 @@ class Termination:
         pod = self._worker.env.server.find("Pod", self._worker.key)
         return grace_period(None if pod is None else pod.spec.termination_grace_period_seconds)
 
-    def stopping(self, each: ContainerState, grace: int) -> tuple[int, int]:
-        """How long a container takes to end after SIGTERM, and its exit code."""
-        grace = max(grace, MINIMUM_GRACE)
-        if each.model.finishes_in_grace and (ends := each.ends(self._worker.running.speed)) is not None:
+    def stopping(self, each: ContainerState, grace: int, turn: int = 0) -> tuple[int, int]:
+        """Return how long a container takes to end, and its exit code. Its hook runs while it waits for its `turn`."""
+        sleep = min(each.model.pre_stop, grace)
+        signalled = max(sleep, turn)
+        grace = max(grace - signalled // SECOND * SECOND, MINIMUM_GRACE)
+        works_for = signalled + grace if each.model.finishes_in_grace else sleep
+        if works_for and (ends := each.ends(self._worker.running.speed)) is not None:
             left = max(ends - self._worker.env.kernel.now, 0)
-            if left <= grace:
+            if left <= works_for:
                 return left, each.model.exit_code
         wants = self._worker.draw("stop", each.model.stop, each)
-        return (wants, each.model.stop_exit_code) if wants <= grace else (grace, KILLED)
+        return (signalled + wants, each.model.stop_exit_code) if wants <= grace else (signalled + grace, KILLED)
 
     def begin(self, grace: int | None) -> None:
         """Stop what runs: the main containers, then the sidecars one by one, the last one first."""
@@ -87,8 +90,8 @@ class Termination:
         for probe in each.probes:
             if probe.kind != READINESS:
                 probe.unplan()
-        stop, code = self.stopping(each, grace - after // SECOND * SECOND)
-        return after + stop, each, code
+        stop, code = self.stopping(each, grace, after)
+        return max(after, stop), each, code
 
     def _stopped(self, each: ContainerState, code: int) -> None:
         if not self._worker.is_frozen and each.is_running:

@@ -2,14 +2,17 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterator, Sequence
-from typing import TYPE_CHECKING, NamedTuple
+from collections.abc import Collection, Iterator, Sequence
+from typing import TYPE_CHECKING, Final, NamedTuple
 
 from stowplan_autoscaling.cluster.eviction import budgets_of, can_ignore_budgets, is_free
 from stowplan_autoscaling.cluster.objects.policy import SYNC_FAILED, PodDisruptionBudget
+from stowplan_autoscaling.cosim.observers.node_pools import state_of
 from stowplan_autoscaling.cosim.observers.pods import PodLife
 from stowplan_autoscaling.inputs.keys import JOBS, Key
 from stowplan_autoscaling.inputs.needs import ONE_POD
+from stowplan_autoscaling.kernel import MINUTE, SECOND
+from stowplan_autoscaling.results.findings.causes.constraint import Cap
 from stowplan_autoscaling.supply.karpenter.disruption.budgets import allowed
 from stowplan_autoscaling.supply.karpenter.disruption.commands import DRIFTED
 from stowplan_autoscaling.supply.karpenter.labels import DO_NOT_DISRUPT, TRUE
@@ -17,8 +20,13 @@ from stowplan_autoscaling.supply.karpenter.pods import is_disruptable
 from stowplan_autoscaling.supply.loops.karpenter_loop import KarpenterLoop
 from stowplan_scheduler.objects import key_of
 
+from .launches import Launches
+
 if TYPE_CHECKING:
     from stowplan_autoscaling.cosim.assembly import Assembly
+
+_SLOW_STOP: Final = MINUTE
+"""A pod holds a drain up once it has been stopping for this long."""
 
 
 class Obstacle(NamedTuple):
@@ -28,6 +36,7 @@ class Obstacle(NamedTuple):
     object: str
     workload: str = ""
     is_timed: bool = False
+    detail: str = ""
 
 
 def owner_name(life: PodLife) -> str:
@@ -62,6 +71,10 @@ def drain_obstacles(assembly: Assembly, node: str, lives: Sequence[PodLife]) -> 
         if assembly.player.upgrade is not None and owner in assembly.player.upgrade.returned:
             yield Obstacle("tolerates-cordon", owner, owner)
             continue
+        if pod.deleted is not None:
+            began = pod.deleted - (pod.metadata.deletion_grace_period_seconds or 0) * SECOND
+            if began + _SLOW_STOP <= now < pod.deleted:
+                yield Obstacle("slow-stop", owner, owner)
         if can_ignore_budgets(pod):
             continue
         attempt = assembly.timeline.pods.attempts.get(life.key)
@@ -89,3 +102,34 @@ def drain_obstacles(assembly: Assembly, node: str, lives: Sequence[PodLife]) -> 
             # A schedule that is active at every hour of the coming week never lets the nodes go.
             opens = any(allowed(pool, 1, DRIFTED, now + hour * 3600 * 10**9) for hour in range(1, 169))
             yield Obstacle("disruption-budget", f"NodePool {pool.name}", is_timed=opens)
+
+
+def pool_obstacles(assembly: Assembly, old: Collection[str], *, has_other_cause: bool) -> Iterator[Obstacle]:
+    """Yield the NotReady nodes and the limits for which Karpenter begins to replace none of these nodes.
+
+    A pool at its limit may still have room for the pods, so a limit counts only for want of another cause.
+    """
+    loop, nodes = assembly.supply, assembly.server.all("Node")
+    if not isinstance(loop, KarpenterLoop) or assembly.provider is None:
+        return
+    machines = {name: machine for name, machine in assembly.provider.machines.items() if name in nodes}
+    for pool in sorted({machines[name].pool.name for name in old if name in machines}):
+        members = [name for name, machine in machines.items() if machine.pool.name == pool and not machine.is_coming]
+        unready = [name for name in members if state_of(nodes[name]) == "NotReady"]
+        if 0 < allowed(loop.node_pools[pool], len(members), DRIFTED, assembly.kernel.now) <= len(unready):
+            yield from (Obstacle("node-not-ready", f"Node {name}", detail=f"NodePool {pool}") for name in unready)
+        elif not has_other_cause:
+            yield from _limit_of(assembly, {name for name in members if name in old})
+
+
+def _limit_of(assembly: Assembly, nodes: Collection[str]) -> Iterator[Obstacle]:
+    """Yield the first limit that keeps a pod of these nodes from getting a new one."""
+    launches = Launches(assembly)
+    samples = {
+        owner_name(life): life for life in assembly.book.lives.values() if life.node in nodes and not life.is_own
+    }
+    for life in samples.values():
+        limit = launches.limit(assembly.server.get("Pod", life.key), is_reached=False)
+        if isinstance(limit, Cap):
+            yield Obstacle("pool-limit", f"NodePool {limit.pool}", detail=limit.bound)
+            return

@@ -30,7 +30,7 @@ from stowplan_autoscaling.results.report import DrainBlocker, NodeShare, Recover
 from stowplan_autoscaling.supply.pools import SPOT
 
 from .new_nodes import needing_new_nodes
-from .obstacles import Obstacle, drain_obstacles, owner_name
+from .obstacles import Obstacle, drain_obstacles, owner_name, pool_obstacles
 from .settling import ScaleDowns
 from .shortages import Shortages, preemption_of, waits_for_node
 
@@ -384,6 +384,8 @@ class RecoveryWatch:
             # A run can end between two samples, when some pods of the last one are gone.
             workload.lives = [life for life in workload.lives if lives.get(life.key) is life]
         final = self._obstacles(only_draining=False) if self._end != "recovered" else []
+        if upgrade is not None and self._end == "stuck":
+            final += pool_obstacles(self._assembly, upgrade.old, has_other_cause=bool(final))
         upgrade_seconds = None
         if upgrade is not None and upgrade.is_done:
             took = self._world.since_start(upgrade.progressed)
@@ -404,6 +406,7 @@ class RecoveryWatch:
                     workload=each.workload,
                     seconds=self._held[each],
                     is_final=each in final,
+                    detail=each.detail,
                 )
                 for each in sorted({*self._held, *final})
             ),
@@ -414,6 +417,9 @@ class RecoveryWatch:
             ended_instances=self._assembly.player.ended,
             overdue=() if upgrade is None else tuple(sorted(upgrade.overdue)),
             forced=() if upgrade is None else tuple(sorted(upgrade.forced)),
+            forced_after={} if upgrade is None else dict(sorted(upgrade.forced.items())),
+            sequences=() if upgrade is None else tuple(sorted(upgrade.sequences)),
+            nodes_left=() if upgrade is None else tuple(upgrade.old),
             may_return=() if upgrade is None else tuple(sorted(upgrade.may_return)),
             uncertain_webhooks=tuple(sorted(self._assembly.components.uncertain_webhooks)),
             lost_majority=tuple(sorted(filter(self._may_lack_quorum, self._workloads))),

@@ -13,7 +13,7 @@ from stowplan_autoscaling.cosim.wiring import start_delay
 from stowplan_autoscaling.inputs.keys import BATCH, Key
 from stowplan_autoscaling.kernel import SECOND
 from stowplan_autoscaling.loading.checks.run_times import annotated_run_time
-from stowplan_autoscaling.loading.owners import owner_of
+from stowplan_autoscaling.loading.owners import at, owner_of
 from stowplan_autoscaling.loading.preparing.freezing import is_kept
 
 if TYPE_CHECKING:
@@ -158,6 +158,7 @@ class Applications:
 def _container(
     manifest: Mapping[str, Any], start: Delay, stop: Delay, run: Delay | None, *, finishes_in_grace: bool = False
 ) -> ContainerModel:
+    sleep = at(manifest, "lifecycle", "preStop", "sleep").get("seconds")
     return ContainerModel(
         finishes_in_grace=finishes_in_grace,
         start=start,
@@ -168,6 +169,7 @@ def _container(
         readiness_probe=probe_of(manifest.get("readinessProbe")),
         liveness_probe=probe_of(manifest.get("livenessProbe")),
         pull_policy=manifest.get("imagePullPolicy") or None,
+        pre_stop=max(sleep, 0) * SECOND if isinstance(sleep, int) else 0,
     )
 
 

@@ -16,6 +16,7 @@ from stowplan_autoscaling.cluster.eviction import DISRUPTION_TARGET, EVICTION_BY
 from stowplan_autoscaling.cluster.kubelet.admission import RequestCache
 from stowplan_autoscaling.cluster.kubelet.kubelets import EVICTED
 from stowplan_autoscaling.cluster.pods import FAILED, SUCCEEDED, ClusterPod
+from stowplan_autoscaling.ecosystem.clouds.other import is_guard_pod
 from stowplan_autoscaling.inputs.gpus import gpus_in
 from stowplan_autoscaling.inputs.keys import LONG_RUNNING
 from stowplan_scheduler.objects import controller_of, key_of
@@ -110,7 +111,7 @@ class PodLife:
         self.was_deleted = False
         self.cause: Change | None = None
         owner = controller_of(pod.metadata)
-        self.is_own = owner is not None and owner.kind in _PER_NODE
+        self.is_own = is_guard_pod(pod.metadata) if owner is None else owner.kind in _PER_NODE
         self.cpu = request.milli_cpu
         self.memory = request.memory
         self.gpus = gpus_in(request.scalar) if request.scalar else 0

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import json
 from collections.abc import Mapping, Sequence
+from copy import deepcopy
 from dataclasses import replace
 from typing import Any, Final
 
@@ -66,7 +67,19 @@ def _replaced(live: Manifest, change: Manifest, *, as_written: bool) -> Manifest
     result = replace(change, value=value, dumped=live.dumped)
     if not live.dumped or live.kind in {"Job", "Pod"} or not (template_of(live) and template_of(change)):
         return result
-    return with_template(result, template_of(live)) if keeps_template(live, change) else restarted(result)
+    if not keeps_template(live, change):
+        return restarted(result)
+    return with_template(result, _with_pre_stop(template_of(live), template_of(change)))
+
+
+def _with_pre_stop(live: Mapping[str, Any], new: Mapping[str, Any]) -> dict[str, Any]:
+    """Return a pod template with the preStop hooks of another that has the same containers."""
+    template = deepcopy(dict(live))
+    for part in CONTAINERS:
+        for own, other in zip(entries(template["spec"], part), entries(new["spec"], part), strict=True):
+            if (hook := at(other, "lifecycle", "preStop")) or at(own, "lifecycle", "preStop"):
+                own["lifecycle"] = at(own, "lifecycle") | {"preStop": hook or None}
+    return template
 
 
 def keeps_template(live: Manifest, change: Manifest) -> bool:

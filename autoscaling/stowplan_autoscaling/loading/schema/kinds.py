@@ -86,7 +86,8 @@ WEBHOOK_KINDS: Final = ("MutatingWebhookConfiguration", "ValidatingWebhookConfig
 _PLAIN: Final = object_of("spec", status=STATUS)
 """This shape is for a kind whose spec has only amounts, selectors and references."""
 _WORKLOAD: Final = object_of(spec=kept.WORKLOAD, status=STATUS)
-_MACHINES: Final = object_of(spec=fields("replicas"), status=fields("replicas readyReplicas"))
+_MACHINE: Final = fields(spec=fields("nodeDrainTimeout", deletion=fields("nodeDrainTimeoutSeconds")))
+_MACHINES: Final = object_of(spec=fields("replicas", template=_MACHINE), status=fields("replicas readyReplicas"))
 _NODE_CLASS: Final = object_of(
     spec=kept.NODE_CLASS,
     status=fields(subnets=fields("zone zoneID"), capacityReservations=fields("instanceType availabilityZone state")),

@@ -9,6 +9,7 @@ from collections.abc import Iterator, Mapping
 from typing import Any, Final
 
 from stowplan_autoscaling.inputs.errors import FieldError, shown
+from stowplan_autoscaling.loading.owners import at
 from stowplan_scheduler.names import is_dns_label
 
 _CONTAINERS: Final = ("containers", "initContainers", "ephemeralContainers")
@@ -27,6 +28,10 @@ def check_pod(spec: Mapping[str, Any], field: str) -> None:
         _check_name(container, path, names)
         for probe in _PROBES:
             _check_probe(container.get(probe), f"{path}.{probe}", is_once=probe in _ONCE)
+        sleep = at(container, "lifecycle", "preStop", "sleep").get("seconds")
+        if sleep is not None and (type(sleep) is not int or sleep < 0):
+            message = f"must be an integer of at least 0, got {shown(sleep)}"
+            raise FieldError(f"{path}.lifecycle.preStop.sleep.seconds", message)
     volumes: set[str] = set()
     for path, volume in _entries(spec, field, "volumes"):
         _check_name(volume, path, volumes)

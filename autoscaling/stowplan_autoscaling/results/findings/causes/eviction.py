@@ -22,6 +22,7 @@ from . import needs
 from .cause import Cause, Fix
 from .nodes import flag
 from .replicas import GIVE_CONTROLLER, TOLERATE_LESS, at_least
+from .room import RAISE_LIMIT
 
 _DO_NOT_DISRUPT: Final = f"metadata.annotations.{DO_NOT_DISRUPT}"
 _SAFE_TO_EVICT: Final = f"spec.template.metadata.annotations.{SAFE_TO_EVICT}"
@@ -157,12 +158,14 @@ DRAINS: Final = {
             ),
         ),
     ),
-    "no-replacement": Cause(
-        "no node that fits the pods can be launched, or NotReady nodes use up the disruption budgets",
+    "node-not-ready": Cause(
+        "{objects} {many:is|are} NotReady, which uses up the disruption budget{detail: of %}",
+        "repair or delete each such node, or raise the budget",
     ),
-}
-
-LATE_DRAINS: Final = {
-    **DRAINS,
-    "slow-stop": Cause("pods take that long to stop, and their terminationGracePeriodSeconds allows it"),
+    "pool-limit": Cause("a replacement node would exceed the {bound}", RAISE_LIMIT),
+    "no-replacement": Cause("no node can be launched that fits the pods{detail: of %}"),
+    "slow-stop": Cause(
+        "pods take that long to stop, and their terminationGracePeriodSeconds allows it",
+        "shorten their preStop sleep or their shutdown",
+    ),
 }

@@ -243,7 +243,7 @@ DRILL_OUTAGES: Final = {
         _keeping_replicas("create the SQS queue, and set settings.interruptionQueue in Karpenter's chart"),
     ),
     "evicted-by-force": Cause(
-        "GKE evicted the pods by force", _keeping_replicas("let the drain of a node end within 1 h")
+        "the upgrade deleted the pods by force", _keeping_replicas("let the drain of a node end within its time limit")
     ),
     "no-spot-handler": Cause(
         "nothing drains a spot node at its notice",

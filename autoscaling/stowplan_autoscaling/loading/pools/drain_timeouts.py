@@ -1,0 +1,34 @@
+"""Read the time after which Cluster API gives up a drain, and deletes the Machine with its pods."""
+
+from __future__ import annotations
+
+from collections.abc import Sequence
+
+from stowplan_autoscaling.kernel import SECOND
+from stowplan_autoscaling.loading.manifests import Manifest
+from stowplan_autoscaling.loading.owners import at
+from stowplan_autoscaling.spec.values import parse_duration
+
+
+def drain_timeouts(objects: Sequence[Manifest]) -> dict[str, int]:
+    """Return the nanoseconds of the drain timeout by node, for the nodes that have one."""
+    groups = {(group.kind, group.name): group for group in objects if group.api_version.startswith("cluster.x-k8s.io/")}
+    timeouts = {}
+    for node in (found for found in objects if found.kind == "Node"):
+        owner = str(at(node.value, "metadata", "annotations").get("cluster.x-k8s.io/owner-name"))
+        # Cluster API names a MachineSet after its MachineDeployment, with one suffix.
+        keys = ("MachineSet", owner), ("MachinePool", owner), ("MachineDeployment", owner.rpartition("-")[0])
+        group = next((groups[key] for key in keys if key in groups), None)
+        if group is not None and (timeout := _timeout_of(group)) > 0:
+            timeouts[node.name] = timeout
+    return timeouts
+
+
+def _timeout_of(group: Manifest) -> int:
+    """Return the timeout of v1beta2 or else of v1beta1, or 0 if there is none."""
+    machine = at(group.value, "spec", "template", "spec")
+    seconds = at(machine, "deletion").get("nodeDrainTimeoutSeconds")
+    try:
+        return seconds * SECOND if isinstance(seconds, int) else parse_duration(str(machine.get("nodeDrainTimeout")))
+    except ValueError:
+        return 0
