@@ -28,6 +28,7 @@ from stowplan_autoscaling.supply.karpenter.labels import (
 )
 from stowplan_autoscaling.supply.karpenter.node_claims import NodeClaim
 from stowplan_autoscaling.supply.karpenter.node_pools import DEFAULT_EXPIRE_AFTER, Budget, Disruption, NodePool
+from stowplan_autoscaling.supply.karpenter.releases import DEFAULT_RULES, rules_of_core
 from stowplan_autoscaling.supply.karpenter.requirement import Requirement
 from stowplan_autoscaling.supply.karpenter.scheduler import Catalogue, Engine, Options
 from stowplan_autoscaling.supply.karpenter.volumes import Storage
@@ -67,12 +68,14 @@ _TYPES: Final = kwok_instance_types()
 def options_of(scenario: Mapping[str, Any]) -> Options:
     """The settings of a scenario."""
     given = scenario.get("options") or {}
+    core = scenario.get("release")
     return Options(
         ignore_preferences=given.get("preferencePolicy") == "Ignore",
         min_values_policy=given.get("minValuesPolicy") or "Strict",
         spot_to_spot=bool(given.get("spotToSpotConsolidation")),
         well_known=KWOK_WELL_KNOWN,
         domains=frozenset({"karpenter.sh", DOMAIN}),
+        rules=DEFAULT_RULES if core is None else rules_of_core(tuple(core)),
     )
 
 

@@ -126,7 +126,7 @@ def records_of(whole: ChangeRecord, row: ObjectKind, around: Surroundings) -> It
         if (special := mark_record(record, use, around) or _risky_record(record, use)) is not None:
             yield special
             continue
-        if _PORT.search(leaf.path) and _binds_host_port(now, leaf):
+        if (_PORT.search(leaf.path) and _binds_host_port(now, leaf)) or _changes_karpenters_rules(leaf):
             use = Use.PLACEMENT
         if ARGUMENTS.search(leaf.path) and (is_heap_too_large or CONTROLLERS.search(images)):
             use = Use.AS_RECORDED
@@ -152,6 +152,16 @@ def _binds_host_port(workload: Manifest, port: Leaf) -> bool:
     """Return whether the port with a changed field is one of the node, as all are on the host's network."""
     is_on_host = bool(at(template_of(workload), "spec").get("hostNetwork"))
     return is_on_host or any(version.get("hostPort") for version in port.holders)
+
+
+def _changes_karpenters_rules(leaf: Leaf) -> bool:
+    """Return whether a field gives Karpenter the image of a release that decides differently."""
+    if leaf.path != "spec.template.spec.containers.image" or "karpenter" not in f"{leaf.old} {leaf.new}":
+        return False
+    # Most reviews need not import the node autoscalers.
+    from stowplan_autoscaling.supply.karpenter.releases import rules_of_image
+
+    return rules_of_image(str(leaf.old)) != rules_of_image(str(leaf.new))
 
 
 def _flag_records(

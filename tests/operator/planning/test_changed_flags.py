@@ -6,7 +6,9 @@ from copy import deepcopy
 import pytest
 
 from stowplan_autoscaling.diff.effects import changes_between
+from stowplan_autoscaling.diff.loaded import records_between
 from stowplan_autoscaling.experiment import plan_of
+from stowplan_autoscaling.loading.pools.karpenter_flags import karpenter_image
 from stowplan_operator.planning import Inputs, Proposal, prepared
 from stowplan_operator.planning.proposal.change import ProposedChange, storable
 from support.drill_clusters import Cluster
@@ -164,6 +166,20 @@ def test_the_settings_of_karpenter_are_judged_alike(folder, way, settings, expec
     new = manifest(live, env=env(BATCH_MAX_DURATION="1m", **settings))
     changes, _ = loaded(folder, cluster, proposal_of(folder, way, manifest(live), new))
     assert gaps(changes) == expected
+
+
+@pytest.mark.parametrize("way", ["-f", "--base", "--patch"])
+@pytest.mark.parametrize(("tag", "differs"), [("1.15.3", False), ("1.16.0", True)])
+def test_an_upgrade_of_karpenter_bears_on_capacity_if_it_decides_differently(folder, way, tag, differs):
+    cluster, live = Cluster(1, karpenter=["on-demand"]), workload("Deployment", "karpenter", 1, cpu="10m")
+    live["spec"]["template"]["spec"]["containers"][0]["image"] = "karpenter/controller:1.15.2"
+    cluster.running(live)
+    new = manifest(live, image=f"karpenter/controller:{tag}")
+    cluster.write(folder)
+    with prepared(Inputs(snapshot="cluster.json"), "out", proposal_of(folder, way, manifest(live), new)) as written:
+        before, after = plan_of(written.source).loaded.values()
+    assert any(record.bearing == "capacity" for record in records_between(before, after)) == differs
+    assert karpenter_image(after.written).endswith(":1.16.0") == differs
 
 
 def json_patch(folder, live, verb, path, value):

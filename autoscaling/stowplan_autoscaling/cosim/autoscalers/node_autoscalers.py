@@ -8,6 +8,7 @@ from typing import TYPE_CHECKING
 from stowplan_autoscaling.cosim.autoscalers.node_autoscaler_settings import autoscaling_options
 from stowplan_autoscaling.loading.owners import template_of
 from stowplan_autoscaling.loading.pools.failing_pools import is_autoscaler_stopped
+from stowplan_autoscaling.loading.pools.karpenter_flags import karpenter_image
 from stowplan_autoscaling.loading.schedulers.assigning import profile_names, scheduler_name
 from stowplan_autoscaling.results import SupplyRecord
 from stowplan_autoscaling.supply.own_pools.profiles import NOT_BINDING, ProfileRules, Profiles
@@ -139,6 +140,7 @@ def make_loop(
         _pause_later(world, autoscaler.keep_nodes_until)
         return autoscaler
     if spec.karpenter is not None:
+        from stowplan_autoscaling.supply.karpenter.releases import rules_of_image
         from stowplan_autoscaling.supply.loops.karpenter_loop import KarpenterLoop
 
         karpenter = KarpenterLoop(
@@ -151,6 +153,7 @@ def make_loop(
             start=_disrupts_from(world),
             log=journal,
             attach_limits=None if storage is None else storage.limits,
+            rules=rules_of_image(karpenter_image(world.simulation.written)),
         )
         _pause_later(world, karpenter.keep_nodes_until)
         return karpenter

@@ -93,15 +93,22 @@ def lacks_interruption_queue(karpenter: Manifest) -> bool:
     return "INTERRUPTION_QUEUE" not in names and f"--{_QUEUE}=redacted" not in karpenter_arguments(container)
 
 
+def _running_containers(objects: Sequence[Manifest]) -> list[dict[str, Any]]:
+    running = (each for each in objects if each.kind == "Deployment" and at(each.value, "spec").get("replicas") != 0)
+    containers = (each for one in running for each in entries(at(template_of(one), "spec"), "containers"))
+    return list(filter(is_karpenter, containers))
+
+
+def karpenter_image(objects: Sequence[Manifest]) -> str:
+    """Return the image of the Karpenter that runs among the objects, or an empty text."""
+    return next((str(container.get("image")) for container in _running_containers(objects)), "")
+
+
 class KarpenterFlags:
     """These are the flags of the Karpenter among the objects. A managed one, as in EKS Auto Mode, shows none."""
 
     def __init__(self, objects: Sequence[Manifest]) -> None:
-        running = (
-            each for each in objects if each.kind == "Deployment" and at(each.value, "spec").get("replicas") != 0
-        )
-        containers = (each for one in running for each in entries(at(template_of(one), "spec"), "containers"))
-        own = list(filter(is_karpenter, containers))
+        own = _running_containers(objects)
         arguments = next(filter(None, map(karpenter_arguments, own)), [])
         self._names_gates = any(entry.get("name") == "FEATURE_GATES" for each in own for entry in entries(each, "env"))
         self._flags = {name: text for name, _, text in (each[2:].partition("=") for each in arguments)}

@@ -6,9 +6,9 @@
     results = schedule(engine, catalogue, state, now)            # one provisioning round
     controller.advance(Scene(engine, catalogue, state), now)     # the disruption loop, see `disruption`
 
-Everything is a function of what it is given, in virtual time. Follows Karpenter core v1.15.2;
-docs/contributing/architecture/supply.md says what is left out and where an order is declared that upstream leaves to
-chance.
+Everything is a function of what it is given, in virtual time. Follows Karpenter core v1.15.2, and `releases` has what
+other releases do differently. docs/contributing/architecture/supply.md says what is left out and where an order is
+declared that upstream leaves to chance.
 """
 
 from .batcher import Batcher

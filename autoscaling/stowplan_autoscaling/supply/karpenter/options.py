@@ -8,6 +8,7 @@ from typing import Final
 from stowplan_autoscaling.kernel import SECOND
 
 from .labels import GROUP, WELL_KNOWN
+from .releases import DEFAULT_RULES, CoreRules
 
 BEST_EFFORT: Final = "BestEffort"
 STRICT: Final = "Strict"
@@ -28,3 +29,4 @@ class Options:
     batch_max: int = 10 * SECOND
     well_known: frozenset[str] = WELL_KNOWN
     domains: frozenset[str] = frozenset({GROUP})
+    rules: CoreRules = DEFAULT_RULES

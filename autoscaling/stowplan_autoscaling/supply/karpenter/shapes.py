@@ -70,8 +70,8 @@ class Shape:
 
     __slots__ = (
         "demand", "footing", "has_claims", "has_terms", "has_volumes", "host", "is_valid", "keeps_others_out", "key",
-        "kind", "labels", "looser", "may_avoid_spot", "namespace", "ports", "reach", "requests", "requirements", "spec",
-        "strict", "strict_host", "tolerations",
+        "kind", "labels", "looser", "may_avoid_spot", "namespace", "original_affinity", "ports", "reach", "requests",
+        "requirements", "spec", "strict", "strict_host", "tolerations",
     )  # fmt: skip
 
     def __init__(
@@ -82,6 +82,8 @@ class Shape:
         self.namespace = namespace
         self.labels = labels
         self.spec = spec
+        self.original_affinity = spec.affinity
+        """The pod's affinity before any of it was relaxed."""
         self.requests = requests
         self.demand: Demand = axis.demand(requests)
         self.tolerations = spec.tolerations
@@ -257,6 +259,7 @@ class Shapes:
                 # Requests do not change, but they may come from a status that the specification does not show.
                 key = self._encode((shape.key, spec))
                 found = self._known.get(key) or self._add(key, shape.namespace, shape.labels, spec, shape.requests)
+                found.original_affinity = shape.original_affinity
             shape.looser[tolerate_prefer_no_schedule] = found
             return found
 

@@ -9,6 +9,7 @@ from __future__ import annotations
 
 from collections.abc import Iterable, Iterator, Mapping, Sequence
 from dataclasses import dataclass
+from typing import NamedTuple
 
 import numpy as np
 
@@ -22,12 +23,13 @@ from .instance_types import Column, InstanceType, Mask, TypeTable
 from .labels import NODE_POOL, SIMULATION_KEYS, TRUE
 from .min_values import unsatisfied
 from .node_pools import NodePool
+from .options import Options
 from .preferences import tolerating_soft_taints, without_required_term
 from .requirement import one_of
 from .requirements import Requirements
 from .shapes import pod_requirements
 from .taints import all_tolerated
-from .topology_groups import IGNORE
+from .topology_groups import IGNORE, NodeFilter
 
 
 class Daemon:
@@ -161,33 +163,45 @@ def _overhead_groups(
         yield OverheadGroup(mask, overhead, ports)
 
 
-class DomainUniverse:
-    """The domains that pools and types span, by topology key, each with the taints under which it can be had."""
+class _Producer(NamedTuple):
+    """A pool that has a domain. `requirements` leave out what only its instance types say."""
 
-    def __init__(self, pools: Iterable[NodePool], tables: Mapping[str, TypeTable]) -> None:
-        self._taints: dict[str, dict[str, set[tuple[Taint, ...]]]] = {}
+    taints: tuple[Taint, ...]
+    requirements: Requirements
+
+
+class DomainUniverse:
+    """The domains that pools and types span, by topology key, each with the pools that have it."""
+
+    def __init__(self, pools: Iterable[NodePool], tables: Mapping[str, TypeTable], options: Options) -> None:
+        self._options = options
+        self._producers: dict[str, dict[str, set[_Producer]]] = {}
         for pool in pools:
             table = tables.get(pool.name)
             if table is None or not len(table):
                 continue
             own = Requirements.of(pool.requirements).adding(Requirements.of_labels(pool.labels))
+            producer = _Producer(pool.taints, own.adding([one_of(NODE_POOL, pool.name)]))
             for item in table.types:
                 for requirement in own.adding(item.requirements):
-                    self._insert(requirement.key, requirement.values, pool.taints)
+                    self._insert(requirement.key, requirement.values, producer)
             for requirement in own:
                 if not requirement.complement:
-                    self._insert(requirement.key, requirement.values, pool.taints)
+                    self._insert(requirement.key, requirement.values, producer)
 
-    def _insert(self, key: str, values: Iterable[str], taints: tuple[Taint, ...]) -> None:
-        domains = self._taints.setdefault(key, {})
+    def _insert(self, key: str, values: Iterable[str], producer: _Producer) -> None:
+        domains = self._producers.setdefault(key, {})
         for value in values:
-            domains.setdefault(value, set()).add(taints)
+            domains.setdefault(value, set()).add(producer)
 
-    def of(self, key: str, taint_policy: str, tolerations: Sequence[Toleration]) -> list[str]:
-        """The domains of a key that a pod can reach; unless its policy is Ignore, it must tolerate their taints."""
-        domains = self._taints.get(key, {})
-        if taint_policy == IGNORE:
-            return list(domains)
-        return [
-            domain for domain, sets in domains.items() if any(all_tolerated(taints, tolerations) for taints in sets)
-        ]
+    def of(self, key: str, node_filter: NodeFilter, tolerations: Sequence[Toleration]) -> list[str]:
+        """Return the domains of a key that count for a pod: those of the pools that its policies do not rule out."""
+
+        def counts(pool: _Producer) -> bool:
+            if node_filter.taint_policy != IGNORE and not all_tolerated(pool.taints, tolerations):
+                return False
+            if self._options.rules.spreads_within_affinity:
+                return node_filter.selects(pool.requirements, self._options.well_known)
+            return True
+
+        return [domain for domain, pools in self._producers.get(key, {}).items() if any(map(counts, pools))]

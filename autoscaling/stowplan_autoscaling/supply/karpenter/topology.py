@@ -162,7 +162,7 @@ class Topology:
         key = term.identity.key
         if key == HOSTNAME:
             return Group(term, ())
-        return Group(term, self._universe.of(key, term.node_filter.taint_policy, shape.tolerations))
+        return Group(term, self._universe.of(key, term.node_filter, shape.tolerations))
 
     def _hold(self, shape: Shape) -> tuple[Group, ...]:
         """The groups of a shape's required anti-affinity."""

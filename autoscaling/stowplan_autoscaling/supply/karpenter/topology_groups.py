@@ -71,10 +71,15 @@ class NodeFilter:
 
     def passes(self, taints: tuple[Taint, ...], requirements: Requirements) -> bool:
         """Whether a node takes part. What it says nothing about counts as absent, even for a machine still to come."""
-        if self.affinity_policy == HONOR and self.requirements:
-            if not any(requirements.compatible(term, frozenset()) for term in self.requirements):
-                return False
+        if not self.selects(requirements, frozenset()):
+            return False
         return self.taint_policy != HONOR or all_tolerated(taints, self.tolerations)
+
+    def selects(self, requirements: Requirements, undefined: frozenset[str]) -> bool:
+        """Return whether the affinity policy allows a node or a pool, which may still get the `undefined` labels."""
+        if self.affinity_policy != HONOR or not self.requirements:
+            return True
+        return any(requirements.compatible(term, undefined) for term in self.requirements)
 
     @property
     def is_open(self) -> bool:
@@ -89,7 +94,7 @@ class NodeFilter:
 
     @property
     def identity(self) -> tuple[object, ...]:
-        """What makes two filters one to upstream, whose hash sees the keys of requirements and not their values.
+        """What makes two filters one to upstream, whose hash saw only the keys of requirements before 1.16.
 
         Its hash of a list as a set also lets equal members cancel out in pairs.
         """
@@ -120,9 +125,13 @@ class Term:
 
     @classmethod
     def of_spread(
-        cls, namespace: str, labels: Mapping[str, str], spec: PodSpec, constraint: TopologySpreadConstraint
-    ) -> Term:
-        """From a spread constraint; matchLabelKeys become expressions of the selector."""
+        cls, namespace: str, labels: Mapping[str, str], spec: PodSpec, constraint: TopologySpreadConstraint,
+        *, by_values: bool = False,
+    ) -> Term:  # fmt: skip
+        """From a spread constraint; matchLabelKeys become expressions of the selector.
+
+        With `by_values`, pods that select other values of the same node labels get a group of their own.
+        """
         selector = constraint.label_selector
         if selector is not None:
             added = tuple(
@@ -135,8 +144,11 @@ class Term:
                     match_labels=selector.match_labels, match_expressions=(*selector.match_expressions, *added)
                 )
         node_filter = NodeFilter.of(spec, constraint)
+        identity = node_filter.identity
+        if by_values:
+            identity += (_odd(Counter(node_filter.requirements)),)
         key = GroupKey(
-            SPREAD, constraint.topology_key, frozenset((namespace,)), constraint.max_skew, node_filter.identity,
+            SPREAD, constraint.topology_key, frozenset((namespace,)), constraint.max_skew, identity,
             _selector_identity(selector),
         )  # fmt: skip
         return cls(key, _query(selector), selector, node_filter, constraint.min_domains)

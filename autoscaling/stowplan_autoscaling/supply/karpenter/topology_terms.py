@@ -11,9 +11,12 @@ from __future__ import annotations
 from collections.abc import Mapping
 from typing import Final, NamedTuple
 
+from msgspec.structs import replace
+
 from stowplan_scheduler.objects import PodAffinityTerm
 from stowplan_scheduler.selectors import LabelQuery
 
+from .options import Options
 from .preferences import SCHEDULE_ANYWAY
 from .shapes import Shape, affinity_terms, anti_terms
 from .topology_groups import AFFINITY, ANTI_AFFINITY, Term
@@ -37,8 +40,9 @@ NO_TERMS: Final = ShapeTerms((), ())
 class TermMemo:
     """The terms of shapes; preferences are left out if they are ignored."""
 
-    def __init__(self, *, ignore_preferences: bool) -> None:
-        self._ignore_preferences = ignore_preferences
+    def __init__(self, options: Options) -> None:
+        self._ignore_preferences = options.ignore_preferences
+        self._within_affinity = options.rules.spreads_within_affinity
         self._known: dict[Shape, ShapeTerms] = {}
 
     def of(self, shape: Shape, namespaces: Namespaces) -> ShapeTerms:
@@ -56,8 +60,10 @@ class TermMemo:
 
     def _own(self, shape: Shape, namespaces: Namespaces) -> list[Term]:
         spec = shape.spec
+        # kube-scheduler spreads over all required terms, also those that a relaxed shape has given up.
+        spreading = replace(spec, affinity=shape.original_affinity) if self._within_affinity else spec
         found = [
-            Term.of_spread(shape.namespace, shape.labels, spec, constraint)
+            Term.of_spread(shape.namespace, shape.labels, spreading, constraint, by_values=self._within_affinity)
             for constraint in spec.topology_spread_constraints
             if not (self._ignore_preferences and constraint.when_unsatisfiable == SCHEDULE_ANYWAY)
         ]

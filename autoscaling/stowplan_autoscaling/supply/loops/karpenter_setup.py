@@ -28,6 +28,7 @@ from stowplan_scheduler.selectors import DOES_NOT_EXIST
 
 if TYPE_CHECKING:
     from stowplan_autoscaling.spec.supply import KarpenterSpec
+    from stowplan_autoscaling.supply.karpenter.releases import CoreRules
     from stowplan_autoscaling.supply.machines import Machine
     from stowplan_scheduler.objects import Pod
 
@@ -36,7 +37,7 @@ BLACKLISTED: Final = 3 * MINUTE
 provider's unavailable offerings cache)."""
 
 
-def options_of(spec: KarpenterSpec, pools: Sequence[Pool]) -> Options:
+def options_of(spec: KarpenterSpec, pools: Sequence[Pool], rules: CoreRules) -> Options:
     """The settings. Labels of machine types can be selected on although no pool mentions them."""
     own = {key for pool in pools for machine in pool.all_types for key in machine.labels}
     return Options(
@@ -46,6 +47,7 @@ def options_of(spec: KarpenterSpec, pools: Sequence[Pool]) -> Options:
         batch_idle=spec.batch_idle_duration,
         batch_max=spec.batch_max_duration,
         well_known=WELL_KNOWN | own,
+        rules=rules,
     )
 
 

@@ -6,6 +6,7 @@ pkg/controllers/state/statenode.go, Karpenter core v1.15.0.
 
 from __future__ import annotations
 
+import math
 from collections.abc import Callable, Collection, Iterable, Sequence
 from dataclasses import dataclass
 from operator import attrgetter
@@ -23,7 +24,7 @@ from stowplan_autoscaling.supply.karpenter.shapes import Shape
 from stowplan_autoscaling.supply.karpenter.snapshot import Snapshot
 from stowplan_autoscaling.supply.karpenter.state_nodes import KnownPod, StateNode
 
-from .cost import disruption_cost, node_price
+from .cost import disruption_cost, eviction_cost, lifetime_left, node_price
 from .loads import PodLoad, load_of
 
 _turn = attrgetter("turn")
@@ -34,7 +35,7 @@ class Candidate:
     """A node that may be taken away. `price` per hour; `cost` see `disruption_cost`; `pods` will need another place.
 
     `load`: what the pods demand. `is_guarded`: a pod on the node has the annotation that protects it, perhaps no
-    longer. `turn`: candidates go in this order, the most saved per disruption first, then by name.
+    longer. `turn`: the order of `by_ratio`, the most saved per disruption first, then by name.
     """
 
     node: StateNode
@@ -49,6 +50,8 @@ class Candidate:
     turn: tuple[float, str]
     shapes: frozenset[Shape] = frozenset()
     """These are the shapes of all pods on the node."""
+    evictions: float = 0.0
+    """The eviction cost of all pods on the node, those of DaemonSets too. Only `by_disruption` needs it."""
 
     @property
     def name(self) -> str:
@@ -303,12 +306,22 @@ def _candidate(node: StateNode, catalogue: Catalogue) -> Candidate | None:
     pods = tuple([bound for bound in node.bound.values() if bound.is_reschedulable])
     price, cost = node_price(node.labels, item), disruption_cost([bound.pod for bound in pods])
     turn, shapes = (-price / cost, node.name), frozenset([bound.shape for bound in node.bound.values()])
-    return Candidate(node, claim, pool, item, pods, price, cost, load_of(pods), bool(node.guards), turn, shapes)
+    evictions = 0.0
+    if not catalogue.options.rules.orders_by_saving:
+        # An exact sum does not depend on the order in which the pods came, so equal nodes stay equal.
+        evictions = math.fsum([eviction_cost(bound.pod) for bound in node.bound.values()])
+    is_guarded = bool(node.guards)
+    return Candidate(node, claim, pool, item, pods, price, cost, load_of(pods), is_guarded, turn, shapes, evictions)
 
 
 def by_ratio(candidates: Iterable[Candidate]) -> list[Candidate]:
     """The most saved per disruption first; equals by name, which upstream leaves to chance."""
     return sorted(candidates, key=_turn)
+
+
+def by_disruption(candidates: Iterable[Candidate], now: int) -> list[Candidate]:
+    """Return the least disruptive first, and equals by name. A node's pods count less as it nears its expiry."""
+    return sorted(candidates, key=lambda one: (one.evictions * lifetime_left(one.claim, now), one.name))
 
 
 def is_priceable(candidate: Candidate) -> bool:

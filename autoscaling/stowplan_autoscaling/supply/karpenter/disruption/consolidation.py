@@ -98,9 +98,15 @@ def consolidate(scene: Scene, candidates: Sequence[Candidate], now: int) -> Comm
     if not cheaper_than(claim, price) or not claim.mask.any():
         return None
     if may_be_spot and claim.requirements.get(CAPACITY_TYPE).has(ON_DEMAND):
-        # The prices were those of spot machines, so nothing else may come of it.
-        claim.pin(one_of(CAPACITY_TYPE, SPOT))
+        if scene.engine.options.rules.pins_unavailable_spot or _has_spot_offering(claim):
+            # The prices were those of spot machines, so nothing else may come of it.
+            claim.pin(one_of(CAPACITY_TYPE, SPOT))
     return Command(UNDERUTILIZED, candidates, [claim], results)
+
+
+def _has_spot_offering(claim: Claim) -> bool:
+    only_spot = claim.requirements.adding([one_of(CAPACITY_TYPE, SPOT)])
+    return bool((claim.mask & claim.template.table.stocked(only_spot)).any())
 
 
 def _prefer_reserved(claim: Claim) -> None:

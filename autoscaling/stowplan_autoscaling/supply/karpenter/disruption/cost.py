@@ -11,6 +11,7 @@ from typing import Final
 from stowplan_autoscaling.cluster.deletion_order import DELETION_COST
 from stowplan_autoscaling.supply.karpenter.instance_types import InstanceType
 from stowplan_autoscaling.supply.karpenter.labels import CAPACITY_TYPE, DISRUPTION_COST, ZONE
+from stowplan_autoscaling.supply.karpenter.node_claims import NodeClaim
 from stowplan_scheduler.objects import Pod
 from stowplan_scheduler.selectors import parse_int64
 
@@ -48,6 +49,13 @@ def disruption_cost(pods: Iterable[Pod]) -> float:
         is_plain = not pod.metadata.annotations and not pod.spec.priority
         cost += 1.0 if is_plain else max(0.0, eviction_cost(pod))
     return cost
+
+
+def lifetime_left(claim: NodeClaim, now: int) -> float:
+    """Return the share of a node's lifetime that is left, which is 1 for a node that never expires."""
+    if not claim.expire_after:
+        return 1.0
+    return min(max(1.0 - (now - claim.created) / claim.expire_after, 0.0), 1.0)
 
 
 def node_price(labels: Mapping[str, str], instance_type: InstanceType | None) -> float:

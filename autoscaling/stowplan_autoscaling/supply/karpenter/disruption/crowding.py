@@ -126,7 +126,7 @@ class Crowding:
         key, domains = "", frozenset[str]()
         for term in spreads:
             key, allowed = term.identity.key, shape.strict.get(term.identity.key).has
-            named = self._catalogue.universe.of(key, term.node_filter.taint_policy, shape.tolerations)
+            named = self._catalogue.universe.of(key, term.node_filter, shape.tolerations)
             if term.identity.type != SPREAD or term.min_domains is not None or not any(map(allowed, named)):
                 return False
             domains = frozenset(filter(allowed, snapshot.domain_counts().of_nodes(key).union(named)))

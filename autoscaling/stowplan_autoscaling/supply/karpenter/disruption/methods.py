@@ -15,7 +15,7 @@ from stowplan_autoscaling.supply.karpenter.requirements import Requirements
 from stowplan_autoscaling.supply.karpenter.static_pools import static_claim
 
 from .balanced import approves, may_pass
-from .candidates import Candidate, CandidateFinder, PoolTotals
+from .candidates import Candidate, CandidateFinder, PoolTotals, by_disruption
 from .commands import DRIFTED, EMPTY, UNDERUTILIZED, Command
 from .consolidation import Memo, VainLook, cheaper_than, consolidate, may_consolidate
 from .simulation import Scene
@@ -95,7 +95,11 @@ class Consolidation(Method):
             held_back = self._vain.held_back
         else:
             known = dict(budgets)
-            command, held_back = self.search(scene, self._finder.by_ratio(candidates), totals, budgets, now)
+            if scene.engine.options.rules.orders_by_saving:
+                ordered = self._finder.by_ratio(candidates)
+            else:
+                ordered = by_disruption(candidates, now)
+            command, held_back = self.search(scene, ordered, totals, budgets, now)
             if command is not None:
                 return command
             self._vain = VainLook(scene, candidates, known, now, held_back=held_back)
