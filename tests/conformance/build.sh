@@ -4,6 +4,7 @@
 # which plays its nodes and kubelets, and metrics-server.
 #
 #   tests/conformance/build.sh [--kubernetes RELEASE] [PROGRAM]...
+#   tests/conformance/build.sh karpenter-RELEASE
 #
 # The programs are oracle, controllers, bench, rig, kwok and metrics-server, which are the default, and karpenter,
 # cluster-autoscaler and e2e. The oracles of the two autoscalers only record answers anew; no test needs them.
@@ -43,7 +44,7 @@ module_of() {
         controllers) echo "$root/tests/conformance/controllers" ;;
         bench) echo "$root/tests/benchmarks/upstream" ;;
         rig | e2e) echo "$root/tests/integration/rig" ;;
-        karpenter) echo "$root/tests/conformance/karpenter" ;;
+        karpenter | karpenter-*) echo "$root/tests/conformance/karpenter" ;;
         cluster-autoscaler) echo "$root/tests/live/cluster-autoscaler" ;;
         kwok | metrics-server) ;;
         *) echo "build.sh: unknown program '$1': one of oracle, controllers, bench, rig, kwok, metrics-server, karpenter, cluster-autoscaler, e2e" >&2; return 2 ;;
@@ -110,11 +111,15 @@ for name in "$@"; do
         metrics-server) install_module metrics-server sigs.k8s.io/metrics-server/cmd/metrics-server "$(pinned version metrics-server)"; continue ;;
     esac
     module=$(module_of "$name")
+    if [[ $name = karpenter-* ]]; then
+        toolchain=$(pinned toolchain karpenter "${name#karpenter-}")
+        if [ -n "$toolchain" ]; then export GOTOOLCHAIN=$toolchain; fi
+    fi
     require_go "$module"
     echo "build.sh: building $name (several minutes the first time)" >&2
     extra=()
     if [ "$release" != "$default_release" ]; then
-        case $name in karpenter | cluster-autoscaler)
+        case $name in karpenter* | cluster-autoscaler)
             echo "build.sh: $name has a version of its own, and takes no --kubernetes" >&2
             exit 2
         esac
@@ -134,6 +139,11 @@ for name in "$@"; do
         "$root/tests/conformance/cluster-autoscaler/declare_order.sh" "$module/upstream"
         cp "$root"/tests/conformance/cluster-autoscaler/*.go "$module"
         name=cluster-autoscaler-oracle
+    elif [[ $name = karpenter-* ]]; then
+        cp -R "$module" "$scratch/$name"
+        module=$scratch/$name
+        (cd "$module" && go get "sigs.k8s.io/karpenter@$(pinned version karpenter "${name#karpenter-}")") || exit 1
+        extra+=(-mod=mod -tags "${name/-/}")
     elif [ "$name" = e2e ]; then
         # Kubernetes' scheduling specs take the rig's versions, and add their test libraries in a copy of its module.
         mkdir "$scratch/e2e"

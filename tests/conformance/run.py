@@ -36,7 +36,11 @@ FILES = {
     "workloads": ("workloads.jsonl.gz",),
     "hpa": ("hpa/hpa.jsonl.gz", "hpa/vectors.jsonl.gz"),
     "cluster": ("cluster/cluster.jsonl.gz",),
-    "karpenter": ("karpenter/provisioning.jsonl.gz", "karpenter/disruption.jsonl.gz"),
+    "karpenter": (
+        "karpenter/provisioning.jsonl.gz",
+        "karpenter/disruption.jsonl.gz",
+        "karpenter/release-1.16.jsonl.gz",
+    ),
     "cluster-autoscaler": ("cluster-autoscaler/scale-up.json.gz", "cluster-autoscaler/scale-down.json.gz"),
 }
 """The recorded answers of each mode."""

@@ -15,7 +15,7 @@ from conformance.run import GOLDEN
 from stowplan_autoscaling.conformance.karpenter import run_karpenter
 from support.sweeps import covering
 
-COUNTS = {"provisioning": (240, 10), "disruption": (123, 7)}
+COUNTS = {"provisioning": (240, 10), "disruption": (123, 7), "release-1.16": (181, 48)}
 """How many answers are the one recorded, and how many one of several."""
 
 CARRIED = {"karpenter": 291, "karpenter-volumes": 375}

@@ -37,7 +37,6 @@ import (
 	v1 "sigs.k8s.io/karpenter/pkg/apis/v1"
 	"sigs.k8s.io/karpenter/pkg/cloudprovider"
 	"sigs.k8s.io/karpenter/pkg/controllers/disruption"
-	"sigs.k8s.io/karpenter/pkg/controllers/dynamicresources/deviceallocation"
 	"sigs.k8s.io/karpenter/pkg/controllers/provisioning"
 	pscheduling "sigs.k8s.io/karpenter/pkg/controllers/provisioning/scheduling"
 	"sigs.k8s.io/karpenter/pkg/controllers/state"
@@ -45,7 +44,6 @@ import (
 	"sigs.k8s.io/karpenter/pkg/operator/injection"
 	"sigs.k8s.io/karpenter/pkg/operator/options"
 	"sigs.k8s.io/karpenter/pkg/state/cost"
-	"sigs.k8s.io/karpenter/pkg/state/virtualpods"
 )
 
 var epoch = time.Date(2026, 1, 5, 12, 0, 0, 0, time.UTC) // a Monday
@@ -270,6 +268,9 @@ func build(s *Scenario, pending []*corev1.Pod, msgs *[]string) *world {
 	if len(s.InstanceTypes) > 0 {
 		its = lo.Filter(its, func(it *cloudprovider.InstanceType, _ int) bool { return lo.Contains(s.InstanceTypes, it.Name) })
 	}
+	for _, it := range its {
+		keepUsualOfferings(it)
+	}
 	for _, u := range s.Unavailable {
 		for _, it := range its {
 			if t := u["instanceType"]; t != "" && t != it.Name {
@@ -386,7 +387,7 @@ func build(s *Scenario, pending []*corev1.Pod, msgs *[]string) *world {
 	for _, d := range dss {
 		must(w.cluster.UpdateDaemonSet(ctx, d.DeepCopy()))
 	}
-	w.prov = provisioning.NewProvisioner(w.c, w.rec, w.cp, w.cluster, clk, deviceallocation.NewController(w.c), virtualpods.NewVirtualPodCache(w.c))
+	w.prov = newProvisioner(w)
 	if !w.cluster.Synced(ctx) {
 		panic("cluster state not synced")
 	}
@@ -726,7 +727,7 @@ func runOnce(s *Scenario, withEvents bool) RunOut {
 
 // disruptOnce mirrors one pass of disruption.Controller: methods in order, first one with a command wins.
 func disruptOnce(w *world) (StepOut, *disruption.Command) {
-	q := disruption.NewQueue(w.c, w.rec, w.cluster, w.clk, w.prov)
+	q := newQueue(w)
 	methods := disruption.NewMethods(w.ctx, w.clk, w.cluster, w.c, w.prov, w.cp, w.rec, q)
 	st := StepOut{}
 	for _, m := range methods {
