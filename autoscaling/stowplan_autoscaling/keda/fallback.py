@@ -68,7 +68,7 @@ def measure(
 
     `replicas` are those of the target's spec, `ready_replicas` its running and ready pods.
     """
-    fallback = scaled_object.spec.fallback
+    fallback = scaled_object.valid_fallback
     if not reading.error:
         known = Measured(value=milli(reading.value), active=reading.is_active(trigger))
         return known, status if fallback is None else _counted(status, trigger.metric, 0, fallback)

@@ -167,6 +167,12 @@ class ScaledObject(ApiStruct, frozen=True, kw_only=True):
         advanced = self.spec.advanced
         return advanced.scaling_modifiers if advanced and advanced.scaling_modifiers != _NO_MODIFIERS else None
 
+    @property
+    def valid_fallback(self) -> Fallback | None:
+        """Return the fallback, unless KEDA ignores it because the target of a formula is not an integer."""
+        is_valid = self.modifiers is None or self.modifiers.target.removeprefix("+").isdecimal()
+        return self.spec.fallback if is_valid else None
+
     def flag(self, annotation: str) -> bool:
         """Whether an annotation is set and not false; what is no boolean counts as true."""
         return is_set(self.metadata, annotation)

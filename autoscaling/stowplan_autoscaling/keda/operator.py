@@ -129,7 +129,7 @@ class Keda:
                 IS_PAUSED, status="False", reason="ScaledObjectUnpaused", message=_UNPAUSED.message
             )
             self._record(scaled_object, _UNPAUSED, now)
-        if scaled_object.spec.fallback is None:
+        if scaled_object.valid_fallback is None:
             conditions[FALLBACK] = NO_FALLBACK
         if status.conditions[READY].status != "True":
             self._record(scaled_object, Event(NORMAL, "ScaledObjectReady", "ScaledObject is ready for scaling"), now)

@@ -39,7 +39,8 @@ def read_queue(trigger: ExternalTrigger, queue: Queue, *, has_http_host: bool = 
     return TriggerReading(messages)
 
 
-def _flag(metadata: Mapping[str, str], name: str, *, default: bool = False) -> bool:
+def is_on(metadata: Mapping[str, str], name: str, *, default: bool = False) -> bool:
+    """Return a boolean setting of a trigger, as Go parses it."""
     return metadata[name] in _TRUE if metadata.get(name) else default
 
 
@@ -47,12 +48,12 @@ def counts_in_flight(scaler: str, metadata: Mapping[str, str], *, has_http_host:
     """Return whether a scaler counts messages in flight. `has_http_host` describes RabbitMQ's host in a Secret."""
     match scaler:
         case "aws-sqs-queue":
-            return _flag(metadata, "scaleOnInFlight", default=True)
+            return is_on(metadata, "scaleOnInFlight", default=True)
         case "azure-queue":
             return metadata.get("queueLengthStrategy", "").lower() != "visibleonly"
         case "rabbitmq":
             # AMQP reports ready messages only; the management API adds the unacknowledged ones.
-            return is_http(metadata, has_http_host=has_http_host) and not _flag(metadata, "excludeUnacknowledged")
+            return is_http(metadata, has_http_host=has_http_host) and not is_on(metadata, "excludeUnacknowledged")
         case _:
             # An offset is committed after its message is done.
             return scaler in KAFKA
@@ -64,8 +65,8 @@ def _kafka(trigger: ExternalTrigger, lag: float, partitions: int | None) -> Trig
     if (limited := limited_partitions(metadata)) is not None:
         lag, partitions = lag * min(limited / (partitions or limited), 1), min(limited, partitions or limited)
     active = lag > trigger.activation
-    is_even, by_lag = _flag(metadata, "ensureEvenDistributionOfPartitions"), _flag(metadata, "limitToPartitionsWithLag")
-    if partitions is None or (_flag(metadata, "allowIdleConsumers") and not (is_even or by_lag)):
+    is_even, by_lag = is_on(metadata, "ensureEvenDistributionOfPartitions"), is_on(metadata, "limitToPartitionsWithLag")
+    if partitions is None or (is_on(metadata, "allowIdleConsumers") and not (is_even or by_lag)):
         return TriggerReading(lag, active=active)
     bound = min(partitions, math.ceil(lag)) if by_lag else partitions
     if is_even:
@@ -96,4 +97,4 @@ def _rabbitmq(trigger: ExternalTrigger, messages: float, queue: Queue) -> Trigge
 
 def ignores_null(trigger: ExternalTrigger) -> bool:
     """Whether a query without a result counts as 0 rather than as a failure, as it does by default."""
-    return trigger.type == "prometheus" and _flag(trigger.metadata, "ignoreNullValues", default=True)
+    return trigger.type == "prometheus" and is_on(trigger.metadata, "ignoreNullValues", default=True)

@@ -14,6 +14,7 @@ import re
 from collections.abc import Callable, Container, Mapping, Sequence
 from dataclasses import dataclass, field
 from difflib import get_close_matches
+from itertools import chain
 from typing import Final
 from urllib.parse import quote_plus
 
@@ -134,7 +135,8 @@ _SCALERS: Final[Mapping[str, _Scaler]] = {
     **dict.fromkeys(("redis", "redis-cluster", "redis-sentinel"), _REDIS),
 }
 _FROM_ENV: Final = ("consumerGroup", "queueURL")
-_RABBIT_RATES: Final = ("MessageRate", "DeliverGetRate", "PublishedToDeliveredRatio", "ExpectedQueueConsumptionTime")
+LATER_RABBIT_MODES: Final = ("DeliverGetRate", "PublishedToDeliveredRatio", "ExpectedQueueConsumptionTime")
+_RABBIT_RATES: Final = ("MessageRate", *LATER_RABBIT_MODES)
 
 # What the other scalers call their target, and its default where there is one: schema/generated/scalers-schema.json.
 _TARGETS: Final = (
@@ -144,7 +146,7 @@ _TARGETS: Final = (
     "depthThreshold", "msgBacklogThreshold", "subscriptionSize", "lagCount", "pendingEntriesCount", "streamLength",
     "messageCountTarget", "messageSpoolUsageTarget", "messageReceiveRateTarget", "aggregatedClientTxByteRateTarget",
     "aggregatedClientAverageTxByteRateTarget", "aggregatedClientTxMsgRateTarget",
-    "aggregatedClientAverageTxMsgRateTarget", "value",
+    "aggregatedClientAverageTxMsgRateTarget", "changeFeedLagThreshold", "value",
 )  # fmt: skip
 _DEFAULTS: Final[Mapping[float, tuple[str, ...]]] = {
     # An external scaler names its target over gRPC: without one in the metadata, the source counts replicas.
@@ -157,9 +159,27 @@ _DEFAULTS: Final[Mapping[float, tuple[str, ...]]] = {
     10: ("activemq", "artemis-queue", "gcp-pubsub", "liiklus", "nats-jetstream", "nsq", "pulsar"),
     20: ("ibmmq",),
     64: ("azure-eventhub",),
-    100: ("gcp-cloudtasks", "gcp-storage", "graphite"),
+    100: ("azure-cosmosdb", "gcp-cloudtasks", "gcp-storage", "graphite"),
 }  # fmt: skip
+_ACTIVATIONS: Final = {"artemis-queue": 10}
 _RESOURCES: Final = ("cpu", "memory")
+_ADDED: Final = {
+    16: "beanstalkd",
+    17: "nsq temporal",
+    18: "forgejo-runner solace-direct-messaging solarwinds splunk-observability sumologic",
+    19: "kubernetes-resource",
+    20: "elastic-forecast opensearch",
+    21: "azure-cosmosdb clickhouse gcp-spanner",
+}
+FIRST_RELEASES: Final = {scaler: minor for minor, scalers in _ADDED.items() for scaler in scalers.split()}
+"""The minor version of the first release with each scaler that KEDA 2.15 lacks."""
+_OTHERS: Final = (
+    "arangodb aws-cloudwatch aws-dynamodb azure-app-insights azure-data-explorer azure-log-analytics azure-monitor "
+    "cassandra couchdb datadog dynatrace elasticsearch etcd external-mock huawei-cloudeye influxdb kubernetes-workload "
+    "loki metrics-api mongodb mssql mysql new-relic openstack-metric postgresql predictkube solace-event-queue solr "
+    "splunk stan"
+)
+_TYPES: Final = (*_SCALERS, *_RESOURCES, *chain(*_DEFAULTS.values()), *FIRST_RELEASES, *_OTHERS.split())
 _DASHES: Final = str.maketrans(dict.fromkeys("/.:%()", "-"))
 _RANGE: Final = re.compile(r"\s*([0-9]{1,9})(?:-([0-9]{1,9}))?\s*")
 
@@ -217,7 +237,7 @@ def _external(trigger: ScaleTrigger, index: int) -> ExternalTrigger:
         name=trigger.name,
         metric=f"s{index}-{scaler.label(metadata).translate(_DASHES)}",
         target=_number(metadata, target, scaler, path, scaler.default),
-        activation=_number(metadata, scaler.activation, scaler, path, 0),
+        activation=_number(metadata, scaler.activation, scaler, path, _ACTIVATIONS.get(trigger.type, 0)),
         metric_type=trigger.metric_type or AVERAGE_VALUE,
         cached=trigger.use_cached_metrics,
         metadata=metadata,
@@ -228,12 +248,21 @@ def _external(trigger: ScaleTrigger, index: int) -> ExternalTrigger:
 def _other_scaler(trigger: ScaleTrigger, path: str) -> _Scaler:
     """One that reports the value of its source as it is. Its metric is named after its type."""
     default = next((amount for amount, types in _DEFAULTS.items() if trigger.type in types), None)
-    if default is None and (meant := get_close_matches(trigger.type, [*_SCALERS, *_RESOURCES], n=1, cutoff=0.8)):
+    if trigger.type not in _TYPES and (meant := _similar_types(trigger.type)):
         raise FieldError(f"{path}.type", f"{shown(trigger.type)}: is not a KEDA scaler; did you mean {meant[0]}?")
     if not trigger.type or (default is None and not any(map(trigger.metadata.get, _TARGETS))):
         message = "must be a scaler of KEDA with its target in the metadata, such as targetValue or threshold"
         raise FieldError(f"{path}.type", f"{shown(trigger.type)}: {message}")
     return _Scaler(lambda _: trigger.type, (), _TARGETS, _activation_key(trigger.metadata), default, whole=False)
+
+
+def _similar_types(scaler: str) -> list[str]:
+    return get_close_matches(scaler, _TYPES, n=1, cutoff=0.8)
+
+
+def is_unknown_scaler(scaler: str) -> bool:
+    """Return whether a trigger's type is neither one of KEDA's, nor a near miss of one."""
+    return bool(scaler) and scaler not in _TYPES and not _similar_types(scaler)
 
 
 def target_key(scaler: str, metadata: Mapping[str, str]) -> str | None:

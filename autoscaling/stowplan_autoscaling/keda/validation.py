@@ -81,12 +81,6 @@ def _check_names(scaled_object: ScaledObject) -> None:
         raise FieldError("metadata.name", "is required")
     if len(name) > _LABEL_LENGTH:
         raise FieldError("metadata.name", f"{len(name)} characters: must be no more than {_LABEL_LENGTH}")
-    if len(scaled_object.hpa_name) > _LABEL_LENGTH:
-        raise FieldError(
-            "spec.advanced.horizontalPodAutoscalerConfig.name",
-            f"{shown(scaled_object.hpa_name)}: must be no more than {_LABEL_LENGTH} characters; "
-            "it is derived from metadata.name where it is not set",
-        )
 
 
 def _check_numbers(spec: ScaledObjectSpec) -> None:

@@ -73,9 +73,9 @@ def test_what_is_not_simulated_is_named(text, message):
 class Cluster:
     """A target at zero replicas and two queues; one whose length is None fails."""
 
-    def __init__(self, formula, lengths, **spec):
+    def __init__(self, formula, lengths, target="10", **spec):
         self.count = 0
-        modifiers = {"formula": formula, "target": "10", "activationTarget": "5"}
+        modifiers = {"formula": formula, "target": target, "activationTarget": "5"}
         triggers = [{"type": "redis", "name": name, "metadata": {"listName": name}} for name in lengths]
         spec |= {"scaleTargetRef": {"name": "w"}, "triggers": triggers, "advanced": {"scalingModifiers": modifiers}}
 
@@ -115,6 +115,12 @@ def test_a_failing_source_is_an_error_or_falls_back():
     fallback = {"failureThreshold": 1, "replicas": 3}
     assert Cluster("a + b", lengths, fallback=fallback).metric() == 30
     assert Cluster("a ?? b", lengths, fallback=fallback | {"behavior": "scalingModifiers"}).metric() == 8
+
+
+@pytest.mark.parametrize("target", ["0.8", "2.0"])
+def test_a_formula_has_no_fallback_unless_its_target_is_an_integer(target):
+    with pytest.raises(MetricsError):
+        Cluster("a + b", {"a": None, "b": 8}, target, fallback={"failureThreshold": 1, "replicas": 3}).metric()
 
 
 @pytest.mark.parametrize(

@@ -64,6 +64,13 @@ def test_kafka_caps_the_lag_at_its_partitions(metadata, lag, value):
     assert read_queue(trigger("kafka", **metadata), queue).value == value
 
 
+def test_the_defaults_of_cosmos_db_and_artemis():
+    assert trigger("azure-cosmosdb").target == 100
+    assert trigger("azure-cosmosdb", changeFeedLagThreshold="7").target == 7
+    assert trigger("artemis-queue").activation == 10
+    assert trigger("artemis-queue", activationQueueLength="0").activation == 0
+
+
 def test_kafka_is_active_by_the_lag_before_the_cap():
     kafka = trigger("kafka", activationLagThreshold="100")
     assert read_queue(kafka, Queue(waiting=500, in_flight=0, published=0, delivered=0, partitions=2)).is_active(kafka)

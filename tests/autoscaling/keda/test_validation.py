@@ -150,11 +150,10 @@ def test_what_is_refused(spec: dict[str, Any], message: str) -> None:
 
 
 def test_names_and_annotations_are_checked() -> None:
-    """The name becomes the value of a label, and part of the HPA's name."""
+    """The name becomes the value of a label. The HPA's name may be longer."""
     with pytest.raises(FieldError, match=r"^metadata\.name: 64 characters: must be no more than 63$"):
         decode_scaled_object(manifest(name="a" * 64))
-    with pytest.raises(FieldError, match=r"^spec\.advanced\.horizontalPodAutoscalerConfig\.name: .* no more than 63"):
-        decode_scaled_object(manifest(name="a" * 55))
+    assert len(decode_scaled_object(manifest(name="a" * 63)).hpa_name) == 72
     with pytest.raises(FieldError, match=r"paused-replicas.*must be a number of replicas"):
         decode_scaled_object(manifest({"autoscaling.keda.sh/paused-replicas": "none"}))
 

@@ -9,6 +9,7 @@ from stowplan_autoscaling.spec.option_terms import terms_of
 
 from .checked import Checked
 from .filters import check_filters
+from .keda_triggers import newly_broken_triggers
 from .migration import check_migration
 from .other_schedulers import check_other_schedulers
 from .scaled_jobs import read_side_effects
@@ -18,7 +19,7 @@ if TYPE_CHECKING:
     from stowplan_autoscaling.loading.load import LoadedSimulation
     from stowplan_autoscaling.results.report import Misplacement
 
-CheckName = Literal["filters", "static", "manifests", "migration", "schedulers"]
+CheckName = Literal["filters", "static", "triggers", "manifests", "migration", "schedulers"]
 
 
 def check_change(
@@ -32,6 +33,7 @@ def check_change(
     checks: dict[CheckName, Callable[[], Checked]] = {
         "filters": lambda: check_filters(after, misplacements),
         "static": lambda: Checked(harms=static_findings(before, after)),
+        "triggers": lambda: Checked(harms=list(newly_broken_triggers(before, after))),
         "manifests": lambda: Checked(side_effects=read_side_effects(after.source, after.candidate)),
         "migration": lambda: check_migration(before, after),
         "schedulers": lambda: check_other_schedulers(before, after),

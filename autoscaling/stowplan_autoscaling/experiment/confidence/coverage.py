@@ -14,7 +14,8 @@ from stowplan_autoscaling.diff.memory_metrics import off_memory
 from stowplan_autoscaling.diff.unread_kinds import unread_gaps
 from stowplan_autoscaling.experiment.amounts import percent
 from stowplan_autoscaling.inputs.frozen import OF_SCHEDULERS
-from stowplan_autoscaling.loading.changed_fields import is_running
+from stowplan_autoscaling.loading.changed_fields import is_running, workload_of
+from stowplan_autoscaling.loading.workloads.keda_triggers import with_broken_triggers
 from stowplan_autoscaling.results.backtest import Backtest, BacktestFigure
 from stowplan_autoscaling.results.coverage import ChangeCoverage, Coverage, GapReport, LoadCoverage
 from stowplan_autoscaling.spec.errors import some_of
@@ -209,8 +210,12 @@ def unreplayed(recording: RecordingSpec) -> Iterator[Gap]:
         )
 
 
-def _frozen(change: Changes, *simulations: LoadedSimulation) -> Iterator[Gap]:
-    frozen = {each.workload: each for one in simulations if one.frozen for each in one.frozen.workloads}
+def _frozen(change: Changes, before: LoadedSimulation, after: LoadedSimulation) -> Iterator[Gap]:
+    # With a broken trigger, fixed replicas are what the real cluster has, so a change that mends it can be judged.
+    stopped = {workload_of(autoscaler) for autoscaler, _ in with_broken_triggers(before.written)}
+    old, new = (side.frozen.workloads if side.frozen else () for side in (before, after))
+    frozen = {entry.workload: entry for entry in old if entry.workload not in stopped}
+    frozen |= {entry.workload: entry for entry in new}
     # The list of checks has the pods of other schedulers.
     if found := [
         frozen[name] for name in change.workloads if name in frozen and frozen[name].reason not in OF_SCHEDULERS

@@ -19,10 +19,10 @@ from stowplan_autoscaling.loading.workloads.autoscalers import (
     check_scaled_job,
     check_scaled_object_of,
     namesakes,
-    outdated_triggers,
     rivals,
     uncapped,
 )
+from stowplan_autoscaling.loading.workloads.keda_triggers import outdated_triggers
 from stowplan_autoscaling.spec.demand import Demand, RunTime
 from stowplan_autoscaling.spec.errors import near, some_of
 from stowplan_autoscaling.spec.metrics import MetricsSpec
@@ -71,7 +71,7 @@ def check(spec: SimulationSpec, objects: Sequence[Manifest]) -> Iterator[str]:
     for manifest in (each for each in objects if each.kind == "ScaledJob"):
         check_scaled_job(manifest, spec)
     yield from uncapped(spec, known)
-    yield from outdated_triggers(known)
+    yield from outdated_triggers(objects)
     yield from check_waits(objects)
     yield from rivals(known)
     yield from namesakes(spec, known)

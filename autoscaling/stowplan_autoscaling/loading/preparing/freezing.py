@@ -3,6 +3,7 @@
 | What | How it is frozen |
 |---|---|
 | an autoscaler without its target, its metric or a known load | left out |
+| an autoscaler with a trigger that KEDA cannot build, or that is not known | left out |
 | a CronJob whose schedule cannot be read | left out |
 | pods whose controller is not simulated | marked `KEPT`: `cosim.kept_pods` replaces one that is evicted |
 | a running Job without an owner or a run time | marked `KEPT`: its pods never finish |
@@ -47,6 +48,7 @@ from stowplan_autoscaling.loading.schedulers.assigning import scheduler_name
 from stowplan_autoscaling.loading.schedulers.native_groups import asks_for_native_gang, native_group_of
 from stowplan_autoscaling.loading.typed import OWN_READERS
 from stowplan_autoscaling.loading.workloads.autoscalers import MissingMetricError, measured_resources, scaled_object_of
+from stowplan_autoscaling.loading.workloads.keda_triggers import keda_releases, trigger_problem
 from stowplan_autoscaling.loading.workloads.pool_use import pod_of
 from stowplan_autoscaling.spec.simulation import SimulationSpec
 from stowplan_autoscaling.text.terms import field_advice
@@ -92,6 +94,7 @@ class Freezer:
         self._spec = spec
         self._known = Known(spec, objects)
         self._observed = observed
+        self._keda, self._live_keda = keda_releases(objects), keda_releases(live.objects.values())
         self._frozen: dict[str, FrozenWorkload] = {}
         self._devices = given_devices(objects)
         self._extenders = extenders
@@ -199,11 +202,12 @@ class Freezer:
         if not (is_real_cluster or scaler.dumped or (target is not None and target.dumped)):
             return
         is_changed = live is None or live.value.get("spec") != scaler.value.get("spec")
-        advice = ""
+        problem, advice = trigger_problem(scaler, self._keda) or ("", "")
         try:
-            problem = self._problem(scaler)
-            if name not in self._frozen and self._lacks_its_hpa(scaler):
-                advice = _ADD_HPA
+            if not problem:
+                problem = self._problem(scaler)
+                if name not in self._frozen and self._lacks_its_hpa(scaler):
+                    advice = _ADD_HPA
         except InputError as error:
             if is_real_cluster and isinstance(error, MissingMetricError) and scaler.kind == "ScaledJob":
                 problem = "a plan does not simulate a ScaledJob's queue, and can only replay its Jobs as they ran"
@@ -224,7 +228,8 @@ class Freezer:
                     advice = "no history helps with that: correct the autoscaler, or review the change by hand"
         if not problem:
             return
-        former = self._working_scaler(name) if is_changed and is_real_cluster else None
+        may_have_worked = is_changed or self._keda != self._live_keda
+        former = self._working_scaler(name) if may_have_worked and is_real_cluster else None
         self._leave_out(scaler, name, reasons.AUTOSCALER, problem, advice)
         if former is not None:
             # With fixed replicas under the recorded load, the run would show harm or a saving that is not there.
@@ -295,6 +300,8 @@ class Freezer:
         return next(filter(self._works, own), None)
 
     def _works(self, scaler: Manifest) -> bool:
+        if trigger_problem(scaler, self._live_keda):
+            return False
         try:
             return not (self._problem(scaler) or (scaler.kind == "ScaledObject" and scaled_object_of(scaler).is_paused))
         except InputError:

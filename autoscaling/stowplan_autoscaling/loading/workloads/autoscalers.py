@@ -259,14 +259,6 @@ def partitions_of(spec: SimulationSpec) -> dict[str, int]:
     return {name: topics[each] for name, downstreams in workers for each in downstreams if each in topics}
 
 
-def outdated_triggers(known: Known) -> Iterator[str]:
-    """Yield a warning for each ScaledObject that only KEDA 2.17 and older accept."""
-    for manifest in known.scaled_objects:
-        triggers = scaled_object_of(manifest).spec.triggers
-        if any(trigger.type in RESOURCES and not trigger.metric_type for trigger in triggers):
-            yield f"{manifest.described}: KEDA 2.18 removed metadata.type from cpu and memory triggers; use metricType"
-
-
 def uncapped(spec: SimulationSpec, known: Known) -> Iterator[str]:
     """KEDA asks the broker for a topic's partitions; here they have to be given."""
     partitions = partitions_of(spec)

@@ -1,0 +1,60 @@
+"""The triggers from which KEDA builds no scaler, by its release."""
+
+import pytest
+
+from stowplan_autoscaling.keda.refusals import refusal_of
+from stowplan_autoscaling.keda.triggers import is_unknown_scaler
+
+RELEASES = range(15, 22)
+LAG, EVEN = "limitToPartitionsWithLag", "ensureEvenDistributionOfPartitions"
+
+
+@pytest.mark.parametrize(
+    ("scaler", "metadata", "refusing"),
+    [
+        ("rabbitmq", {"value": "5"}, RELEASES),
+        ("rabbitmq", {"queueLength": "5", "mode": "QueueLength"}, RELEASES),
+        ("rabbitmq", {"queueLength": "5", "value": "5"}, RELEASES),
+        ("rabbitmq", {"protocol": "amqp", "excludeUnacknowledged": "true"}, RELEASES),
+        ("rabbitmq", {"host": "amqps://broker", "useRegex": "True"}, RELEASES),
+        ("rabbitmq", {"host": "amqp://broker", "protocol": "auto", "timeout": "500"}, RELEASES),
+        ("rabbitmq", {"protocol": "https"}, RELEASES),
+        ("rabbitmq", {"mode": "DeliverGetRate", "value": "5"}, range(15, 18)),
+        ("rabbitmq", {}, ()),
+        ("rabbitmq", {"queueLength": "5"}, ()),
+        ("rabbitmq", {"mode": "QueueLength", "value": "5", "protocol": "${PROTOCOL}"}, ()),
+        ("rabbitmq", {"useRegex": "true", "excludeUnacknowledged": "true"}, ()),
+        ("rabbitmq", {"hostFromEnv": "amqp_url", "useRegex": "true", "timeout": "500"}, ()),
+        ("rabbitmq", {"host": "amqp://broker", "protocol": "http", "useRegex": "true"}, ()),
+        ("rabbitmq", {"protocol": "amqp", "useRegex": "false"}, ()),
+        ("kafka", {LAG: "true"}, RELEASES),
+        ("apache-kafka", {"topic": "t", LAG: "true", "allowIdleConsumers": "true"}, RELEASES),
+        ("kafka", {"topic": "t", LAG: "true", EVEN: "true"}, range(18, 22)),
+        ("kafka", {EVEN: "true"}, range(18, 22)),
+        ("apache-kafka", {"topic": "t", LAG: "true", EVEN: "true"}, ()),
+        ("kafka", {"topicFromEnv": "TOPIC", LAG: "true", "allowIdleConsumers": "false"}, ()),
+        ("memory", {"type": "Utilization"}, range(18, 22)),
+        ("cpu", {"type": ""}, ()),
+        ("ibmmq", {"tls": "false"}, range(18, 20)),
+        ("gcp-pubsub", {"subscriptionSize": "5"}, range(20, 22)),
+        ("huawei-cloudeye", {"minMetricValue": "0"}, range(20, 22)),
+        ("influxdb", {"authToken": "redacted"}, range(20, 22)),
+        ("influxdb", {"authTokenFromEnv": "redacted"}, ()),
+        ("temporal", {"selectAllActive": "false"}, (15, 16, 21)),
+        ("stan", {}, range(19, 22)),
+        ("azure-cosmosdb", {}, range(15, 21)),
+    ],
+)
+def test_the_releases_that_refuse_a_trigger(scaler, metadata, refusing):
+    assert [release for release in RELEASES if refusal_of(scaler, metadata, [release])] == list(refusing)
+    assert bool(refusal_of(scaler, metadata, [])) == (refusing == RELEASES)
+
+
+def test_of_several_operators_all_must_refuse_it():
+    assert not refusal_of("cpu", {"type": "Utilization"}, [17, 21])
+    assert refusal_of("cpu", {"type": "Utilization"}, [18, 21])
+
+
+def test_neither_a_scaler_of_keda_nor_a_typo_is_unknown():
+    assert is_unknown_scaler("carrier-pigeon")
+    assert not any(map(is_unknown_scaler, ["postgresql", "postgres", "azure-cosmosdb", "rabitmq", ""]))
