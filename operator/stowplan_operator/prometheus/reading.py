@@ -159,7 +159,16 @@ class _Reading:
         for group, at in ((queries.first(window), history.start), (queries.last(window), history.end)):
             for signal, query in group.items():
                 asks[signal] = partial(client.at, self._spelled(query), [at])
+        asks[Signal.PRESENT] = self._present_series
         return asks
+
+    def _present_series(self) -> list[Series]:
+        queries, window = self._queries, self._history.rate_window
+        return in_parts(
+            queries.optional_series(window),
+            lambda names: self._client.is_short(self._spelled(queries.present(window, names))),
+            lambda names: self._client.at(self._spelled(queries.present(window, names)), [self._history.end]),
+        )
 
     def _read(self, asks: Mapping[Signal, _Ask]) -> None:
         with overlapping(partial(self._asked, signal, ask) for signal, ask in asks.items()) as answers:

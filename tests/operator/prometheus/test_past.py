@@ -178,7 +178,7 @@ def test_scraped_ready_replicas_are_not_called_missing(cluster, history):
 
 
 def test_available_replicas_stand_in_for_ready_ones(url, history):
-    query = Queries({"deployment": "only-available"}).last(300)[Signal.PRESENT]
+    query = Queries({"deployment": "only-available"}).present(300)
     with Client(direct_endpoint(url, Credentials())) as client:
         present = client.over(query, history.times[-1:], history.step)
     assert [series.label("series") for series in present] == ["kube_deployment_status_replicas_ready"]
