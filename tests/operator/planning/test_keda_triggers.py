@@ -102,6 +102,11 @@ def test_a_near_miss_of_a_scaler_is_an_error(planned):
         planned([], [scaled_object({"type": "azure-service-bus"})])
 
 
+def test_an_empty_token_stays_empty_in_a_snapshot_since_keda_accepts_it():
+    kept = redact(scaled_object({"type": "influxdb", "metadata": {"authToken": ""}}))
+    assert kept["spec"]["triggers"][0]["metadata"] == {"authToken": ""}
+
+
 def test_an_anonymous_snapshot_shows_what_an_upgrade_breaks_but_no_token(planned):
     influx = {"type": "influxdb", "metadata": {"authToken": "hush", "thresholdValue": "5"}}
     anonymizer = Anonymizer()

@@ -37,7 +37,7 @@ def _annotation(key: str, text: Any) -> Any:
 
 def _trigger_value(key: str, text: Any) -> Any:
     """Redact a trigger value, as KEDA allows inline credentials. A URL keeps its scheme, RabbitMQ's protocol."""
-    if SECRET_NAME.search(key):
+    if SECRET_NAME.search(key) and text != "":
         return "redacted"
     if TRIGGER_SETTINGS.fullmatch(key) or _AMOUNT.fullmatch(str(text)):
         return str(text)
