@@ -91,7 +91,7 @@ def test_each_finished_run_is_told_on_standard_error(done: tuple[str, Path, Resu
     """Where nobody looks at a bar."""
     told = done[2].stderr.splitlines()
     assert len(told) == 6
-    assert told[-1].endswith("finished seed 2 of at most 8")
+    assert told[-1].endswith("finished seed 2")
 
 
 @pytest.mark.slow

@@ -9,15 +9,15 @@ from stowplan_operator.cli.output import progress
 
 
 @pytest.mark.parametrize("quiet", [False, True])
-def test_a_step_is_printed_after_each_half_minute_of_silence(quiet, monkeypatch, capsys):
+def test_a_step_is_printed_after_each_15_seconds_of_silence(quiet, monkeypatch, capsys):
     now = 0
     monkeypatch.setattr(progress, "monotonic", lambda: now)
     report = progress.Display(None, 0, lambda: 0.0, quiet=quiet)
-    for now in (1, 29, 31, 60):
+    for now in (1, 14, 16, 30):
         report("reading history", now, 90)
-    now = 61
+    now = 31
     report("fitting", 0, 0)
-    lines = ["stowplan: reading history (31 of 90 done), about 59 s left", "stowplan: fitting, 0 s so far"]
+    lines = ["stowplan: reading history (16 of 90 done), about 1.2 min left", "stowplan: fitting, 0 s so far"]
     assert capsys.readouterr().err.splitlines() == ([] if quiet else lines)
 
 

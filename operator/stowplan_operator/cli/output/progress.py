@@ -23,10 +23,12 @@ if TYPE_CHECKING:
 Report = Callable[[str, int, int], None]
 """Told what is being done, how much of it is done and how much there is in all (0: not known)."""
 
-_SILENCE: Final = 30.0
+_SILENCE: Final = 15.0
 _REDRAW: Final = 0.1
 _TICK: Final = 1.0
 _STALLED: Final = 90.0
+_SETTLED: Final = 30.0
+"""After so many seconds, the pace of a step is known well enough to advise on it."""
 _LONG: Final = 300.0
 """With more seconds left, the ways to shorten a step are named."""
 
@@ -111,7 +113,7 @@ class Display:
         """The latest step would take so many seconds in all, judged by how far it got. It is 0 if unknown."""
 
     def __call__(self, what: str, done: int, total: int) -> None:
-        """Show a count. A log gets it after each half minute of silence."""
+        """Show a count. A log gets it after each 15 seconds of silence."""
         if self._count is not None:
             last_what, last_done, last_total = self._count
             if total != last_total or done < last_done or (not total and what != last_what):
@@ -131,7 +133,7 @@ class Display:
             self._draw(self._with_budget(self._status), 0, 0, timing)
         if monotonic() - self._logged >= _SILENCE:
             self.log(f"{self._status}, {timing}")
-        if self._faster and left > _LONG and watched >= _SILENCE:
+        if self._faster and left > _LONG and watched >= _SETTLED:
             advice, self._faster = self._faster, ""
             self.note(f"this step needs about {seconds(round(left))} more; to shorten it, {advice}")
 
@@ -180,7 +182,7 @@ class Display:
             self._status = f"{self._title}: evaluating the runs"
         self._advance(self._title, self._share, f"{count} runs")
         if has_ended and cell.seed in self.seeds and self._title == "comparing":
-            self.log(f"{cell.candidate}: finished seed {self.seeds.index(cell.seed) + 1} of at most {len(self.seeds)}")
+            self.log(f"{cell.candidate}: finished seed {self.seeds.index(cell.seed) + 1}")
         elif has_ended and not self._has_steps and self._title == "comparing":
             self.log(f"{cell}: finished, {count}")
 
