@@ -17,7 +17,7 @@ def test_a_step_is_printed_after_each_15_seconds_of_silence(quiet, monkeypatch, 
         report("reading history", now, 90)
     now = 31
     report("fitting", 0, 0)
-    lines = ["stowplan: reading history (16 of 90 done), about 1.2 min left", "stowplan: fitting, 0 s so far"]
+    lines = ["stowplan: reading history (16 of 90 done), about 74 s left", "stowplan: fitting, 0 s so far"]
     assert capsys.readouterr().err.splitlines() == ([] if quiet else lines)
 
 
@@ -40,6 +40,7 @@ def test_a_long_estimate_leaves_out_reused_runs_and_start_up_and_says_once_how_t
         display.progress(Cell(1, "proposed", 0), (now - 20) / 1260)
         display.tick()
     assert capsys.readouterr().err.splitlines()[1:] == [
+        "stowplan: comparing (1 of 2 runs done), 20 s so far",
         "stowplan: comparing (1 of 2 runs done), about 20 min left",
         "stowplan: this step needs about 20 min more; to shorten it, add cores",
         "stowplan: comparing (1 of 2 runs done), about 19 min left",
