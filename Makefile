@@ -31,9 +31,15 @@ help: ## this list
 
 # ---- environment --------------------------------------------------------------------------------------------------------------
 
-# The pinned packages, checked by hash. A new set of pins means a new environment.
-# The list is complete, so nothing is resolved: the pip of Python 3.11 takes `coverage[toml]` for a package without a pin.
-$(VENV)/.pins: constraints.txt
+# Python compiles a module at its first import and keeps the result, so pip need not compile the many that nothing imports.
+unexport PYTHONDONTWRITEBYTECODE
+INSTALL := $(BIN)/python -m pip --quiet --disable-pip-version-check install --no-compile
+ANNOUNCE := tests/announce.sh
+# Prints the dependencies of pyproject.toml with their lower bounds, such as click==8.2.
+LOWER_BOUNDS := sed -n '/^dependencies = /,/^]/s/^ *"\([^>]*\)>=\([^,"]*\).*/\1==\2/p' pyproject.toml
+
+# A new set of pins means a new environment. Its pip is pinned too: that of Python 3.11 is twice as slow, and takes no hashes from constraints.
+$(VENV)/.pip: constraints.txt
 	@python=; \
 	for name in $(or $(PYTHON),python3.14 python3.13 python3.12 python3.11 python3 python); do \
 	  if "$$name" -c 'import sys, venv, ensurepip; sys.exit(sys.version_info < (3, 11))' >/dev/null 2>&1; then python=$$name; break; fi; \
@@ -41,19 +47,31 @@ $(VENV)/.pins: constraints.txt
 	if [ -z "$$python" ]; then \
 	  echo "make: $(if $(PYTHON),$(PYTHON) is not,nothing on PATH is) Python 3.11 or newer with the venv module; set PYTHON=/path/to/python3" >&2; exit 1; \
 	fi; \
-	echo "setting up $(VENV) with $$("$$python" --version)" >&2; \
-	"$$python" -m venv --clear $(VENV)
-	@$(BIN)/python -m pip install --quiet --disable-pip-version-check --no-deps --require-hashes -r constraints.txt
+	$(ANNOUNCE) "setting up $(VENV) with $$("$$python" --version)" "$$python" -m venv --clear $(VENV)
+	@sed -n '/^pip==/,/[^\\]$$/p' constraints.txt >$(VENV)/pip.txt
+	@$(ANNOUNCE) "installing pip" $(INSTALL) --require-hashes --no-deps -r $(VENV)/pip.txt
 	@touch $@
 
-# Stowplan itself, editable: only its metadata and entry point are installed, nothing is fetched.
-$(VENV)/.installed: $(VENV)/.pins pyproject.toml scheduler/stowplan_scheduler/__init__.py
-	@$(BIN)/python -m pip install --quiet --disable-pip-version-check --no-deps --no-build-isolation -e .
+# What the command needs, checked by hash, and Stowplan itself, editable: only its metadata and entry points are installed.
+$(VENV)/.command: $(VENV)/.pip pyproject.toml scheduler/stowplan_scheduler/__init__.py
+	@$(ANNOUNCE) "installing the command's dependencies" \
+	  $(INSTALL) --require-hashes -c constraints.txt hatchling editables $$($(LOWER_BOUNDS) | cut -d = -f 1)
+	@$(ANNOUNCE) "installing stowplan" $(INSTALL) --no-deps --no-build-isolation -e .
+	@touch $@
+
+# The extras and the tools. The list is complete, so nothing is resolved.
+$(VENV)/.tools: $(VENV)/.command
+	@$(ANNOUNCE) "installing the tools for tests and checks" $(INSTALL) --require-hashes --no-deps -r constraints.txt
 	@missing=$$($(BIN)/python -m pip check --disable-pip-version-check) || { echo "$$missing" >&2; exit 1; }
 	@touch $@
 
+# Where Python may not keep bytecode, a command that is run without make would compile its dependencies each time.
+$(VENV)/.compiled: $(VENV)/.tools
+	@$(ANNOUNCE) "compiling the dependencies" $(BIN)/python -m compileall -qq -j0 $(VENV)/lib || true
+	@touch $@
+
 .PHONY: venv
-venv: $(VENV)/.installed ## the virtual environment .venv with pinned versions
+venv: $(VENV)/.tools $(if $(PYTHONDONTWRITEBYTECODE),$(VENV)/.compiled) ## the virtual environment .venv with pinned versions
 
 IMAGE_LOCK := --constraint constraints.txt --universal --python-version 3.11 --fork-strategy fewest --generate-hashes \
   --no-header --no-annotate --no-emit-index-url --quiet
@@ -69,7 +87,8 @@ lock: ## regenerate constraints.txt from pyproject.toml (needs uv)
 # ---- the main job -------------------------------------------------------------------------------------------------------------
 
 .PHONY: demo
-demo: venv ## what a scheduler profile, an HPA and a node pool do together, and the report: build/demo/report.html
+demo: $(VENV)/.command ## what a scheduler profile, an HPA and a node pool do together, and the report: build/demo/report.html
+	@echo "running: stowplan $(DEMO)" >&2
 	@$(BIN)/stowplan $(DEMO)
 
 .PHONY: demo-cluster
@@ -78,10 +97,10 @@ demo-cluster: venv ## the operator on a local control plane: a profile binds pod
 
 # ---- checks -------------------------------------------------------------------------------------------------------------------
 
-# Tests start hundreds of Python processes, and each would compile the packages again where bytecode is not written.
+# Otherwise each process of pytest would compile the packages, at the same time as the others.
 .PHONY: bytecode
-bytecode: venv
-	@$(BIN)/python -m compileall -q -j0 $(SHIPPED)
+bytecode: $(VENV)/.tools
+	@$(ANNOUNCE) "compiling stowplan" $(BIN)/python -m compileall -q -j0 $(SHIPPED)
 
 QUICK := not (slow or rig or oracle or exhaustive)
 
@@ -108,8 +127,7 @@ test-all: bytecode ## all tests with whole sweeps and studies, then test-lower-b
 
 build/lower-bounds/.installed: pyproject.toml scheduler/stowplan_scheduler/__init__.py | venv
 	@rm -rf $(@D)
-	@$(BIN)/python -m pip install --quiet --disable-pip-version-check --no-compile --no-warn-conflicts --target $(@D) \
-	  $$(sed -n '/^dependencies = /,/^]/s/^ *"\(.*\)>=\(.*\)",$$/\1==\2/p' pyproject.toml)
+	@$(INSTALL) --no-warn-conflicts --target $(@D) $$($(LOWER_BOUNDS))
 	@touch $@
 
 # The two tests that are left out check the pinned versions themselves.

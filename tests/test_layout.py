@@ -62,7 +62,7 @@ def test_pins_name_versions_and_hashes_but_no_address(repository: Path) -> None:
 def test_pins_are_installed_as_they_stand(repository: Path) -> None:
     """pip 23 resolves ``coverage[toml]`` past the pin of ``coverage``, and fails on the day of its next release."""
     for name in ("Makefile", "deploy/image/Dockerfile"):
-        installs = re.findall(r"pip install .*--require-hashes.*", (repository / name).read_text(encoding="utf-8"))
+        installs = re.findall(r".*--require-hashes.* -r .*", (repository / name).read_text(encoding="utf-8"))
         assert installs, name
         assert [each for each in installs if "--no-deps" not in each] == []
 
