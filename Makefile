@@ -238,10 +238,13 @@ example-recording: venv ## regenerate the recording of --example (needs Go, prom
 	@controllers=$$(tests/conformance/build.sh controllers); \
 	PYTHONPATH=tests STOWPLAN_DAY_HOURS=1.5 $(BIN)/python -m support.example_recording "$$controllers" examples/bookshop/generated.stowplan
 
+# The source files that the two READMEs link to.
+LINKED_CODE = $$(grep -oE '\([a-z_/]+\.py' README.md | cut -c 2-) $$(grep -oE '\([a-z_/]+\.py' tests/README.md | sed 's|(|tests/|')
+
 .PHONY: docs
 docs: venv ## build the manual as a site in build/site, and check its links
 	@rm -rf build/manual && mkdir -p build/manual
-	@tar -c --exclude=__pycache__ -f - *.md LICENSE NOTICE docs examples $$(find tests $(SHIPPED) -name README.md) | tar -x -f - -C build/manual
+	@tar -c --exclude=__pycache__ -f - *.md LICENSE NOTICE docs examples $$(find tests $(SHIPPED) -name README.md) $(LINKED_CODE) | tar -x -f - -C build/manual
 	@$(BIN)/zensical build --clean --strict
 
 # ---- the real kube-scheduler, controllers and control plane ----------------------------------------------------------------------
