@@ -37,6 +37,8 @@ export CGO_ENABLED=0
 export GOGC=${GOGC:-300} GOMEMLIMIT=${GOMEMLIMIT:-3GiB}
 # The linker drops the debug information, so the compiler need not make it.
 flags=(-trimpath -gcflags all=-dwarf=false -buildvcs=false -mod=readonly -ldflags "-s -w")
+# Without inlining outside the standard library, they compile a third faster. They also run more slowly, so no benchmark may use them.
+if [ "${STOWPLAN_QUICK_BUILD:-}" = 1 ]; then flags+=(-gcflags "all=-dwarf=false -l" -gcflags std=-dwarf=false); fi
 
 module_of() {
     case $1 in
@@ -51,14 +53,22 @@ module_of() {
     esac
 }
 
-# Not a module of this tree: its dependencies have versions of their own. The version is part of the file's name.
+# Not a module of this tree. The version is part of the file's name.
 install_module() {
     local name=$1 package=$2 version=$3
-    local file=$out/$name-$version
+    local file=$out/$name-$version rig=$root/tests/integration/rig
     if [ ! -x "$file" ]; then
-        require_go "$root/tests/integration/rig"
+        require_go "$rig"
         echo "build.sh: building $name $version (a minute or two the first time)" >&2
-        (cd "$scratch" && GOBIN=$scratch go install -trimpath -gcflags all=-dwarf=false -ldflags "-s -w" "$package@$version") || exit 1
+        if [ "$name" = kwok ]; then
+            # With the rig's versions of Kubernetes' libraries, nine tenths of its packages are compiled already.
+            mkdir "$scratch/kwok.module"
+            cp "$rig"/go.{mod,sum} "$scratch/kwok.module"
+            go -C "$scratch/kwok.module" mod edit -require "sigs.k8s.io/kwok@$version"
+            go -C "$scratch/kwok.module" build "${flags[@]}" -mod=mod -o "$scratch/kwok" "$package" || exit 1
+        else
+            (cd "$scratch" && GOBIN=$scratch go install -trimpath -gcflags all=-dwarf=false -ldflags "-s -w" "$package@$version") || exit 1
+        fi
         cp "$scratch/$name" "$file.new.$$"
         mv -f "$file.new.$$" "$file"
     fi
