@@ -15,6 +15,8 @@ PYTHON ?=
 DEMO ?= plan --example --results build/demo
 # Further arguments of pytest, such as PYTEST_ARGS="tests/scheduler -x".
 PYTEST_ARGS ?=
+# Which cases `make test` runs: first, or all.
+CASES ?= first
 # Further arguments of the benchmark, conformance and differential drivers.
 ARGS ?=
 # Further arguments of the benchmark of the virtual cluster, such as CLUSTER_ARGS="--nodes 200 --no-memory".
@@ -105,8 +107,12 @@ bytecode: $(VENV)/.tools
 QUICK := not (slow or rig or oracle or exhaustive)
 
 .PHONY: test
-test: bytecode ## the quick tests, and every command from end to end
-	@$(PYTEST) -m "smoke or $(QUICK)" $(PYTEST_ARGS)
+test: bytecode ## a quick check: the first case of each short test (CASES=all runs all), and every command from end to end
+	@$(PYTEST) -m "smoke or $(QUICK)" --cases $(CASES) $(PYTEST_ARGS)
+
+.PHONY: durations
+durations: bytecode ## time the quick tests on a quiet machine, and rewrite tests/durations.json, from which `make test` chooses
+	@$(BIN)/python -m pytest -m "$(QUICK)" --write-durations
 
 .PHONY: test-quick
 test-quick: bytecode ## the quick tests alone

@@ -23,7 +23,9 @@ from stowplan_autoscaling.experiment.executors.runner import InProcess
 from stowplan_operator.garbage import relax_collector
 from support.file_order import in_working_order
 from support.further_cases import further_cases
+from support.quick_check import DurationsWriter, deselect_others
 from support.shared_runs import sharing
+from support.signs_of_life import SignsOfLife
 from support.sweeps import sampled
 
 if TYPE_CHECKING:
@@ -153,6 +155,25 @@ def control_plane(request: pytest.FixtureRequest, tmp_path_factory: pytest.TempP
         yield plane
 
 
+def pytest_addoption(parser: pytest.Parser) -> None:
+    """Add the options that the Makefile passes."""
+    parser.addoption(
+        "--cases",
+        choices=("first", "all"),
+        default="all",
+        help="first: run only the smoke tests, and the first case of each function that tests/durations.json lacks",
+    )
+    parser.addoption("--write-durations", action="store_true", help="write tests/durations.json (in one process)")
+
+
+def pytest_configure(config: pytest.Config) -> None:
+    """Register the plugins of tests/support."""
+    if config.getoption("write_durations"):
+        config.pluginmanager.register(DurationsWriter())
+    if config.getoption("numprocesses") and not hasattr(config, "workerinput"):
+        config.pluginmanager.register(SignsOfLife(config))
+
+
 @pytest.hookimpl(wrapper=True)
 def pytest_collection() -> Generator[None, object, object]:
     """Freeze the collected tests and modules, which every full garbage collection would otherwise walk again."""
@@ -191,13 +212,15 @@ def pytest_runtest_protocol(item: pytest.Item) -> Generator[None, object, object
 
 @pytest.hookimpl(wrapper=True)
 def pytest_collection_modifyitems(config: pytest.Config, items: list[pytest.Item]) -> Generator[None, None, None]:
-    """Mark further cases before -m selects, and then order the files of a parallel run.
+    """Mark further cases before -m selects, and then choose the cases and order the files of a parallel run.
 
     On an external cluster, only the tests marked any_cluster run.
     """
     for item in further_cases(items):
         item.add_marker(pytest.mark.further_case)
     yield
+    if config.getoption("cases") == "first":
+        deselect_others(config, items)
     if hasattr(config, "workerinput"):
         items[:] = in_working_order(items)
     if not os.environ.get("STOWPLAN_KUBECONFIG"):

@@ -39,14 +39,13 @@ def installed(repository, tmp_path_factory):
 
 
 @pytest.mark.slow
-@pytest.mark.smoke
+@pytest.mark.smoke("demo")
 def test_the_demo_writes_its_report(installed, tmp_path):
     assert "packing" in installed("stowplan demo --duration 20m", tmp_path)
     assert "<title>bookshop" in (tmp_path / "stowplan-demo/report.html").read_text(encoding="utf-8")
 
 
 @pytest.mark.slow
-@pytest.mark.smoke
 def test_the_wheel_installs_the_notice(installed, repository, tmp_path):
     command = 'cat "$(dirname "$(command -v stowplan)")"/../lib/*/site-packages/stowplan-*.dist-info/licenses/NOTICE'
     assert installed(command, tmp_path) == (repository / "NOTICE").read_text(encoding="utf-8")
@@ -58,7 +57,7 @@ def test_the_whole_demo_recommends_packing(installed, tmp_path):
 
 
 @pytest.mark.slow
-@pytest.mark.smoke
+@pytest.mark.smoke("init", "simulate")
 def test_the_example_of_init_runs(installed, tmp_path):
     printed = installed("stowplan init shop; stowplan simulate -f shop/simulation.yaml --duration 10m", tmp_path)
     assert "Next: stowplan compare -f shop/simulation.yaml" in printed
@@ -89,7 +88,7 @@ def test_kubectl_finds_the_plugin(installed, rig, tmp_path):
 
 
 @pytest.mark.slow
-@pytest.mark.smoke
+@pytest.mark.smoke("completion")
 def test_bash_completes_commands_and_options(installed, tmp_path):
     script = """
         source <(stowplan completion bash)
@@ -101,7 +100,7 @@ def test_bash_completes_commands_and_options(installed, tmp_path):
 
 
 @pytest.mark.slow
-@pytest.mark.smoke
+@pytest.mark.smoke("crds")
 def test_crds_prints_what_the_repository_publishes(repository):
     printed = list(yaml.safe_load_all(CliRunner().invoke(cli, ["crds"]).stdout))
     files = [repository / "crds" / f"{each['metadata']['name']}.yaml" for each in printed]

@@ -15,6 +15,7 @@ def run(*args: str) -> Result:
     return CliRunner().invoke(cli, ["bench", "scheduler", *args])
 
 
+@pytest.mark.smoke("bench")
 def test_it_prints_exactly_one_json_line() -> None:
     """As the real scheduler's benchmark does, keys in order."""
     result = run("--workload", "mix", "--nodes", "20", "--pods", "10", "--initial", "0", "--percent", "100")

@@ -69,7 +69,7 @@ def ended(process):
     return process.returncode, output
 
 
-@pytest.mark.smoke
+@pytest.mark.smoke("check")
 def test_changes_are_made_and_only_what_the_test_created_is_deleted(cluster, check, tmp_path):
     api = cluster[1]
     sure(api.create(config_map("theirs", rate="1", other="x")))

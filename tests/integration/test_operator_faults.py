@@ -58,7 +58,7 @@ def worker_pids(operator: OperatorProcess) -> list[int]:
     return [record["child"] for record in operator.records("worker started")]
 
 
-@pytest.mark.smoke
+@pytest.mark.smoke("operator", "worker")
 def test_what_was_edited_made_and_deleted_while_the_operator_was_away_is_made_up_for(
     bench: OperatorBench, tmp_path: Path
 ) -> None:

@@ -221,6 +221,7 @@ def test_a_failed_drill_is_shown_and_stays_with_its_report_when_the_next_run_fai
         assert text in refused.output
 
 
+@pytest.mark.smoke("report")
 def test_a_report_of_several_parts_is_replaced_at_the_same_path(site):
     owner = observed(sure(site.api.create(simulation("large", {**TINY, "run": {"memory": "1Mi"}}))))
     ran = SimpleNamespace(kind="Simulation", owner=owner, allowance=SimpleNamespace(live=None))

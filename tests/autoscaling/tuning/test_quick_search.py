@@ -60,7 +60,6 @@ def test_without_a_price_the_headline_follows_the_total_requests(tmp_path):
     assert re.fullmatch(pattern, report.headline)
 
 
-@pytest.mark.smoke
 def test_workloads_that_do_not_scale_get_the_whole_searchs_advice_without_a_run(tmp_path):
     objects = [deployment("web"), deployment("cache", memory="128Mi"), deployment("api", limits={"cpu": "500m"})]
     demand = [usage("web", {0: 0.1, 20: 0.4, 30: 0.1}, memoryPerCore="1Gi"), usage("cache", 0.1), usage("api", 1.5)]

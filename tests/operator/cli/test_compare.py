@@ -63,6 +63,7 @@ def test_the_answer_fits_one_screen(done: tuple[str, Path, Result]) -> None:
     assert last == f"The results are in {folder}."
 
 
+@pytest.mark.smoke("compare")
 def test_markdown_is_a_pull_request_comment(done: tuple[str, Path, Result]) -> None:
     path, folder, _ = done
     result = invoke("-f", path, "--results", str(folder), "--no-report", "-q", "-o", "markdown")

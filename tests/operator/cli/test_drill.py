@@ -22,6 +22,7 @@ def no_cluster(monkeypatch, tmp_path):
     monkeypatch.chdir(tmp_path)
 
 
+@pytest.mark.smoke("drill")
 def test_all_drills_fit_on_one_screen_and_their_simulation_runs_again(tmp_path):
     Cluster().deployment("login", 1).deployment("web", 3).write(tmp_path)
     lines = invoke("drill", *SNAPSHOT, "--fail-on", "failed").stdout.splitlines()

@@ -58,6 +58,7 @@ def scheduler(tmp_path: Path) -> Path:
 # ---- convert ---------------------------------------------------------------------------------------------------------
 
 
+@pytest.mark.smoke("profile")
 def test_a_configuration_becomes_a_profile_with_its_own_words(scheduler: Path) -> None:
     result = run("convert", scheduler, "--name", "dense")
     assert result.exit_code == 0

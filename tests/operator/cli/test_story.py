@@ -54,6 +54,7 @@ def story(*arguments: str | Path, stdin: str | None = None) -> Result:
     return CliRunner().invoke(cli, ["story", *map(str, arguments)], input=stdin)
 
 
+@pytest.mark.smoke("story")
 def test_a_story_is_a_table_in_order(log: Path) -> None:
     result = story("cart", "-n", "shop", "--log", log)
     assert result.exit_code == 0

@@ -41,7 +41,7 @@ def files_of(folder):
 
 
 @pytest.mark.slow
-@pytest.mark.smoke
+@pytest.mark.smoke("tune")
 def test_the_results_are_an_ordinary_comparison_and_too_small_a_budget_leaves_no_old_advice(source, tmp_path):
     out = tmp_path / "out"
     done = invoke("tune", "-f", source, "--trials", "2", "--jobs", "1", "--results", out)

@@ -66,7 +66,6 @@ def test_costs_and_shares_are_those_of_the_replay(shape):
     assert costs == pytest.approx(true_costs, rel=0.1, abs=1)
 
 
-@pytest.mark.smoke
 def test_a_standing_cause_and_the_single_replicas_are_named():
     stuck = deployment("stuck")
     template_in(stuck)["spec"]["nodeSelector"] = {"disk": "ssd"}

@@ -54,7 +54,6 @@ def on_one_line(text):
 
 
 @pytest.mark.slow
-@pytest.mark.smoke
 def test_a_small_run_names_its_workloads_and_leaves_out_what_did_not_run(plan, tmp_path):
     result, comparison = plan("--quick", f"--set=deploy/{SERVICE}:replicas=4")
     assert comparison["scope"] == {

@@ -55,7 +55,7 @@ def text_of(path):
 @pytest.mark.parametrize(
     "command", [("plan", "-f", "change.json"), ("tune", "--trials", "0"), ("drill", "node")], ids=lambda each: each[0]
 )
-@pytest.mark.smoke
+@pytest.mark.smoke("snapshot")
 def test_a_recording_gives_the_answer_of_the_live_sources_without_a_network(live, day, command, monkeypatch):
     expected = invoke(*command, *live, *QUICK, "-o", "json", "--results", "live").stdout
     monkeypatch.setattr(socket, "getaddrinfo", lambda *_: pytest.fail("a connection was opened"))
