@@ -99,7 +99,7 @@ class _Watch:
         if self._stale_since is not None:
             state = f"needs a new scrape of {self._freshness.metric}"
         elif self._old.is_awaited:
-            state += f"; {self._old.count} series have no sample from after the step yet"
+            state += f"; waiting for a new sample of {self._old.count} series"
         return f"{self.name} ({in_words(self._around.clock() - self.began)}); {self._error or state}"
 
     def check_ranges(self) -> None:
