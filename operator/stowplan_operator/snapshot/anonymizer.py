@@ -46,13 +46,13 @@ _PUBLIC_WORDS: Final = frozenset(
     "default kube system node cluster critical scheduler autoscaler status priority expander stowplan cpu memory pause "
     "latest keda hpa true false eks gke aks aws vmss grp http https amqp amqps redacted karpenter kwok fake "
     "controller provider cilium agent config fargate gk3 virtual kubelet operator worker termination handler "
-    "arrivals backlog latency jupyter nap auto type gce virtualMachineScaleSets".split()
+    "arrivals backlog latency jupyter nap auto type gce virtualMachineScaleSets openshift guard app gvisor".split()
 )
 _SUBDOMAINS: Final = (
     "alpha app apps assumed assumed-nfs autoscaling batch beta capacity cloudprovider cluster cluster-autoscaler "
     "controller csi deployment disk ebs efs failure-domain file ignore-taint karpenter kops kubectl kwok node "
     "nodeinit pd pv readiness resource rollout scaledjob scaledobject scheduler scheduling startup-taint statefulset "
-    "status-taint storage storageclass topology volume machine kueue meta pod-security"
+    "status-taint storage storageclass topology volume machine kueue meta pod-security sandbox"
 ).replace(" ", "|")
 _DOMAINS: Final = (
     "kubernetes.io k8s.io x-k8s.io karpenter.sh k8s.aws k8s.gcp keda.sh stowplan.io argoproj.io helm.sh nvidia.com "
