@@ -9,6 +9,7 @@ from stowplan_autoscaling.loading.load import load_simulation
 from stowplan_autoscaling.loading.owners import dig
 from stowplan_autoscaling.prices.generic import inferred
 from stowplan_autoscaling.prices.reservations import NodeSettings, capacity_of
+from stowplan_operator.snapshot.anonymizer import Anonymizer
 from stowplan_operator.snapshot.redaction import redact
 from support.eks_dump import stored, workload
 from support.faults import labelled
@@ -286,3 +287,30 @@ def test_your_pool_may_replace_attached_gpus_but_not_ask_for_them(tmp_path):
     requirements(pool)[TYPE].append("n1-standard-4")
     with pytest.raises(InputError, match="attached GPUs"):
         migrate(tmp_path, attached, [pool])
+
+
+GVISOR = {"sandbox.gke.io/runtime": "gvisor"}
+
+
+@pytest.mark.parametrize(
+    ("cloud", "labels"),
+    [
+        ("gcp", GVISOR),
+        ("azure", {"kubernetes.azure.com/kata-vm-isolation": "true"}),
+        ("azure", {"kubernetes.azure.com/kata-mshv-vm-isolation": "true"}),
+    ],
+)
+def test_a_group_with_sandboxes_is_refused(tmp_path, cloud, labels):
+    cluster = labelled(node_group(cloud), labels)
+    with pytest.raises(InputError, match=r"node group web has .*[sS]andbox"):
+        migrate(tmp_path, cluster)
+    assert labels.items() <= Anonymizer().object(redact(cluster.items[0]))["metadata"]["labels"].items()
+
+
+def test_your_pool_may_replace_sandbox_nodes_but_not_have_their_label(tmp_path):
+    pool, _, _ = migrate(tmp_path, node_group("gcp"))
+    sandboxed = labelled(node_group("gcp"), GVISOR).deployment("web", 3)
+    assert not migrate(tmp_path, sandboxed, [pool])[2].get("gaps")
+    pool["spec"]["template"]["metadata"]["labels"] |= GVISOR
+    with pytest.raises(InputError, match="GKE Sandbox"):
+        migrate(tmp_path, sandboxed, [pool])

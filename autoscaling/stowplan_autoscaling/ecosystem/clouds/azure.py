@@ -82,6 +82,10 @@ AZURE: Final = Cloud(
         class_spec=_aks_class,
         pod_limit_path=("maxPods",),
         general_purpose=_general_purpose,
+        sandboxes={
+            ("kubernetes.azure.com/kata-vm-isolation", "true"): "pod sandboxing",
+            ("kubernetes.azure.com/kata-mshv-vm-isolation", "true"): "pod sandboxing",
+        },
         local_disks=re.compile(r"Standard_L\d.*"),
         restricted=re.compile(
             r"agentpool|storageprofile|storagetier|accelerator"

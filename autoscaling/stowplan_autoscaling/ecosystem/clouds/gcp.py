@@ -113,6 +113,7 @@ GCP: Final = Cloud(
         class_spec=_gce_class,
         general_purpose=_general_purpose,
         lacks=_lacks,
+        sandboxes={("sandbox.gke.io/runtime", "gvisor"): "GKE Sandbox"},
         pod_limit_path=("kubeletConfiguration", "maxPods"),
         local_disks=re.compile(r"z\d.*|.*lssd"),
     ),

@@ -105,6 +105,8 @@ class KarpenterProvider:
     limits_pods_by_type: bool = False
     """Without that field, the limit follows from the network interfaces of the instance type."""
     systems: tuple[str, ...] = ("linux",)
+    sandboxes: Mapping[Label, str] = field(default_factory=dict)
+    """These labels mark nodes with a sandbox runtime, which it cannot set up. Each has the feature's name."""
     class_comment: str = ""
     """These YAML comments say what to check in a written node class."""
 
