@@ -50,6 +50,8 @@ def _form(leaf: Leaf) -> re.Pattern[str] | None:
     if _POD_SIZE.search(leaf.path):
         # A component may have a name such as valkey or auth, which suggests a secret.
         return _BYTES if leaf.keys[-1] == "memory" else _AMOUNT
+    if leaf.keys[-2:] == ("sleep", "seconds"):
+        return _AMOUNT
     if any(SECRET_NAME.search(key) for key in leaf.keys):
         return None
     if leaf.keys[-1] in _OWN_AMOUNTS:
