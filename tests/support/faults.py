@@ -7,10 +7,11 @@ from stowplan_autoscaling.results import read_summary
 from support.eks_dump import workload
 
 
-def play(folder, cluster, fault):
-    source = cluster.write(folder, duration="6h", drill={}, faults=[{"at": "1m", **fault}])
+def play(folder, cluster, fault, **spec):
+    source = cluster.write(folder, duration="6h", drill={}, faults=[{"at": "1m", **fault}], **spec)
     run_cell(load_simulation(source), str(folder / "run"), stop=lambda: False)
-    return judged(next(iter(fault)).removesuffix("Lost"), "", read_summary(str(folder / "run")).recovery, ())
+    kind = "upgrade" if "drain" in fault else next(iter(fault)).removesuffix("Lost")
+    return judged(kind, "", read_summary(str(folder / "run")).recovery, ())
 
 
 def labelled(cluster, labels, nodes=slice(None), cloud=""):

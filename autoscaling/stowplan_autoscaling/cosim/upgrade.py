@@ -16,12 +16,13 @@ from typing import TYPE_CHECKING, Any, Final
 from msgspec.structs import replace
 
 from stowplan_autoscaling.cluster.drain import RETRY, Drain
+from stowplan_autoscaling.cluster.eviction import budgets_of, is_free
 from stowplan_autoscaling.cluster.int_or_percent import scaled_value
 from stowplan_autoscaling.cluster.kubelet.kubelets import EVICTED
 from stowplan_autoscaling.cluster.kubelet.termination import grace_period
 from stowplan_autoscaling.cluster.objects.nodes import Node
 from stowplan_autoscaling.ecosystem.clouds import group_of, is_serverless, service_of
-from stowplan_autoscaling.ecosystem.clouds.other import OPENSHIFT_NODE
+from stowplan_autoscaling.ecosystem.clouds.other import OPENSHIFT_NODE, is_guard_pod
 from stowplan_autoscaling.ecosystem.clouds.records import Service
 from stowplan_autoscaling.kernel import MINUTE, SECOND
 from stowplan_autoscaling.loading.pools.drain_timeouts import drain_timeouts
@@ -95,6 +96,17 @@ def _grouped(nodes: Sequence[Node], key: Callable[[Node], str]) -> list[list[Nod
     return [groups[name] for name in sorted(groups)]
 
 
+def _blocked_guards(world: World) -> set[str]:
+    """Return the keys of OpenShift's guard pods whose budget refuses their eviction now."""
+    return {
+        pod.key
+        for pod in world.server.all("Pod").values()
+        if is_guard_pod(pod.metadata.namespace, pod.metadata.name, pod.metadata.labels)
+        for budget in budgets_of(world.server, pod)
+        if budget.status.expected_pods and budget.status.disruptions_allowed < 1 and not is_free(pod, budget)
+    }
+
+
 class NodeUpgrade:
     """This class runs one upgrade. `old` holds the nodes still to be replaced; `progressed` is the last step's time."""
 
@@ -114,6 +126,8 @@ class NodeUpgrade:
         self._drifted: dict[str, str] = {}
         """This has the NodePool of each old node that Karpenter replaces."""
         self._drain_timeouts = drain_timeouts(world.simulation.written)
+        self._blocked_guards = _blocked_guards(world)
+        """Other guards are not evicted, since their operator would bring each back before the next drain."""
         self.sequences: set[str] = set()
         """These clauses say how the nodes are replaced."""
         self._evicted: set[str] = set()
@@ -133,6 +147,10 @@ class NodeUpgrade:
     def is_done(self) -> bool:
         """Return whether all nodes have been replaced."""
         return not self.old and not self._is_rolling
+
+    def must_evict(self, life: PodLife) -> bool:
+        """Return whether the drain of a pod's node has to evict it."""
+        return not life.is_own or life.key in self._blocked_guards
 
     def start(self, spec: Upgrade, loop: SupplyLoop | None) -> None:
         """Begin to replace the nodes."""
@@ -182,7 +200,7 @@ class NodeUpgrade:
     def _forced_by_karpenter(self, pod: ClusterPod, pool: str) -> None:
         if pod.spec.node_name in self._drifted:
             workload = self._book.name_of(pod) or f"Pod {pod.key}"
-            self.forced[workload] = f"the terminationGracePeriod of NodePool {pool}"
+            self.forced[workload] = f"the terminationGracePeriod of NodePool {pool}'s NodeClaims"
             self._world.recorder.clues.undrained[workload] = "evicted-by-force"
 
     def _replaced(self, name: str) -> None:
@@ -365,7 +383,7 @@ class NodeUpgrade:
         return workloads
 
     def _lives_on(self, node: str) -> list[PodLife]:
-        return [life for life in self._book.lives.values() if life.node == node and not life.is_own]
+        return [life for life in self._book.lives.values() if life.node == node and self.must_evict(life)]
 
     def _tolerating(self, lives: Sequence[PodLife]) -> list[str]:
         """Return the workloads of those pods that can be scheduled to a cordoned node."""

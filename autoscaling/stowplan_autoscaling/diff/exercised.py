@@ -76,4 +76,4 @@ def _rank(pool: Pool) -> tuple[int, int]:
 
 def _template(pool: Pool) -> Pool:
     """Return a pool without its present nodes."""
-    return replace(pool, given={}, drifted=frozenset())
+    return replace(pool, given={}, drifted=frozenset(), grace_periods={})

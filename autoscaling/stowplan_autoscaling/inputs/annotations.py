@@ -15,7 +15,7 @@ _NAMES_BY_DOMAIN: Final = {
     "cluster-autoscaler.kubernetes.io": "daemonset-pod enable-ds-eviction pod-scale-up-delay safe-to-evict "
     "safe-to-evict-local-volumes scale-down-disabled",
     "cluster.k8s.io": _GROUP_SIZES,
-    "cluster.x-k8s.io": f"owner-name {_GROUP_SIZES}",
+    "cluster.x-k8s.io": f"cluster-namespace owner-name {_GROUP_SIZES}",
     "controller.kubernetes.io": "pod-deletion-cost",
     "deployment.kubernetes.io": "desired-replicas max-replicas revision revision-history",
     "helm.sh": "hook resource-policy",

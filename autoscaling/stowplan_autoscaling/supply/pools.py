@@ -122,6 +122,8 @@ class Pool:
     """By the key of a DaemonSet: the taint that a new node has until its pod there is ready."""
     operation: Operation | None = None
     """Only a stowplan.io NodePool that the operator runs has this."""
+    grace_periods: Mapping[str, int | None] = field(default_factory=dict)
+    """By given node: the terminationGracePeriod of its NodeClaim, where that is not the pool's."""
     taints: tuple[Taint, ...] = field(init=False)
     """Those of every node."""
     startup_taints: tuple[Taint, ...] = field(init=False)

@@ -4,10 +4,13 @@ import pytest
 
 from stowplan_autoscaling.drills.upgrade_time import with_unread_hooks
 from stowplan_autoscaling.inputs.errors import InputError
+from stowplan_autoscaling.inputs.leaves import changed_leaves
 from stowplan_autoscaling.loading.admission.applying import applied
 from stowplan_autoscaling.loading.load import load_simulation
 from stowplan_autoscaling.loading.owners import template_of
+from stowplan_autoscaling.loading.schema.showing import shown_value
 from stowplan_autoscaling.results.report import NodeShare
+from stowplan_operator.snapshot.anonymizer import Anonymizer
 from stowplan_operator.snapshot.redaction import redact
 from support.drill_clusters import Cluster
 from support.eks_dump import stored, template
@@ -51,6 +54,33 @@ def test_karpenter_deletes_protected_pods_by_force(tmp_path):
     assert "the terminationGracePeriod of NodePool default" in drill.findings[0].message
 
 
+def with_claims(cluster, spec):
+    for node in cluster.nodes:
+        claim = stored("NodeClaim", f"of-{node}", spec, namespace="")
+        cluster.add(claim | {"apiVersion": "karpenter.sh/v1", "status": {"nodeName": node}})
+    return as_snapshot(cluster)
+
+
+@pytest.mark.parametrize(
+    ("of_pool", "claim", "status"),
+    [
+        ("2m", {"expireAfter": "720h"}, "failed"),
+        (None, {"terminationGracePeriod": "2m0s"}, "degraded"),
+        ("2m", {}, "degraded"),
+    ],
+)
+def test_the_grace_period_is_that_of_the_node_claim(tmp_path, of_pool, claim, status):
+    cluster = karpenter(of_pool).deployment("web", 3, annotations={"karpenter.sh/do-not-disrupt": "true"})
+    assert play(tmp_path, with_claims(cluster, claim), UPGRADE).status == status
+
+
+@pytest.mark.parametrize(("today", "changed", "status"), [(None, "2m", "failed"), ("2m", None, "degraded")])
+def test_a_node_without_a_claim_keeps_the_grace_period_of_today(tmp_path, today, changed, status):
+    cluster = karpenter(today).deployment("web", 3, annotations={"karpenter.sh/do-not-disrupt": "true"})
+    pool = karpenter(changed).of("NodePool")[0] | {"metadata": {"name": "default"}}
+    assert play(tmp_path, cluster, UPGRADE, workloads={"objects": [pool]}).status == status
+
+
 @pytest.mark.parametrize(("sleep", "is_forced"), [(5, False), (300, True)])
 def test_a_shortened_grace_period_is_force_only_if_a_pod_needs_more(tmp_path, sleep, is_forced):
     drill = play(tmp_path, sleeping(karpenter("2m"), sleep, 400), UPGRADE)
@@ -75,10 +105,31 @@ def test_cluster_api_gives_up_a_drain_after_its_timeout(tmp_path, kind, name, ma
     assert ("Cluster API's drain timeout" in drill.findings[0].message) == (status == "degraded")
 
 
+@pytest.mark.parametrize(("namespace", "status"), [("prod", "failed"), ("staging", "degraded"), (None, "failed")])
+def test_the_drain_timeout_of_another_cluster_does_not_count(tmp_path, namespace, status):
+    cluster = Cluster(1).deployment("web", 1).budget("web", maxUnavailable=0)
+    annotations = cluster.items[0]["metadata"]["annotations"] = {"cluster.x-k8s.io/owner-name": "md-0-abcde"}
+    if namespace:
+        annotations["cluster.x-k8s.io/cluster-namespace"] = namespace
+    for own, machine in (("prod", {}), ("staging", {"nodeDrainTimeout": "2m"})):
+        group = stored("MachineDeployment", "md-0", {"template": {"spec": machine}}, namespace=own)
+        cluster.add(group | {"apiVersion": "cluster.x-k8s.io/v1beta1"})
+    assert play(tmp_path, as_snapshot(cluster), UPGRADE).status == status
+
+
 @pytest.mark.parametrize(("given", "status"), [({}, "failed"), ({"maxSurge": "1"}, "passed")])
 def test_openshift_has_a_surge_node_only_if_asked(tmp_path, given, status):
     cluster = labelled(Cluster(2), OPENSHIFT).deployment("web", 4, "1500m").budget("web", maxUnavailable=1)
     assert play(tmp_path, as_snapshot(cluster), {"upgrade": given}).status == status
+
+
+def guarded(namespace="openshift-etcd"):
+    cluster = labelled(Cluster(), OPENSHIFT).budget("guard", minAvailable=2)
+    for node in cluster.nodes:
+        cluster.pod(f"etcd-guard-{node}", template("guard"), None, node)
+    for value in cluster.items[len(cluster.nodes) :]:
+        value["metadata"]["namespace"] = namespace
+    return as_snapshot(cluster)
 
 
 @pytest.mark.parametrize(
@@ -86,12 +137,25 @@ def test_openshift_has_a_surge_node_only_if_asked(tmp_path, given, status):
     [("openshift-etcd", {}, "passed"), ("openshift-etcd", {"maxSurge": "1"}, "passed"), ("shop", {}, "failed")],
 )
 def test_the_guard_pods_of_openshift_block_nothing(tmp_path, namespace, given, status):
-    cluster = labelled(Cluster(), OPENSHIFT).budget("guard", minAvailable=2)
-    for node in cluster.nodes:
-        cluster.pod(f"etcd-guard-{node}", template("guard"), None, node)
-    for value in cluster.items[len(cluster.nodes) :]:
-        value["metadata"]["namespace"] = namespace
-    assert play(tmp_path, as_snapshot(cluster), {"upgrade": given}).status == status
+    assert play(tmp_path, guarded(namespace), {"upgrade": given}).status == status
+
+
+def test_guard_pods_are_known_in_an_anonymized_snapshot(tmp_path):
+    cluster = guarded()
+    cluster.items = list(map(Anonymizer().object, cluster.items))
+    assert play(tmp_path, cluster, UPGRADE).status == "passed"
+
+
+@pytest.mark.parametrize(("is_drain", "is_missing"), [(False, False), (True, False), (False, True)])
+def test_a_guard_whose_budget_allows_no_eviction_blocks(tmp_path, is_drain, is_missing):
+    cluster = guarded()
+    first = cluster.of("Pod")[0]
+    first["status"]["conditions"] = [{"type": "Ready", "status": "False"}]
+    if is_missing:
+        cluster.items.remove(first)
+    drill = play(tmp_path, cluster, {"drain": {"names": [cluster.nodes[1]]}} if is_drain else UPGRADE)
+    assert (drill.status, drill.findings[0].objects) == ("failed", ("PodDisruptionBudget openshift-etcd/guard",))
+    assert causes(drill) == [("upgrade-blocked", "pdb-unhealthy")]
 
 
 @pytest.mark.parametrize(("budget", "is_blocked"), [("10%", True), ("2", False)])
@@ -137,12 +201,27 @@ def test_other_hooks_are_not_read(tmp_path, hook, is_unread):
     assert bool(with_unread_hooks(loaded, [node])) == is_unread
 
 
-def test_a_sleep_in_a_manifest_is_a_number(tmp_path):
-    web = stored("Deployment", "web", {"selector": {"matchLabels": {"app": "web"}}, "template": template("web")})
-    web["metadata"] = {"name": "web"}
-    web["spec"]["template"]["spec"]["containers"][0]["lifecycle"] = {"preStop": {"sleep": {"seconds": "5s"}}}
-    with pytest.raises(InputError, match=r"preStop\.sleep\.seconds"):
-        load_simulation(Cluster().write(tmp_path, workloads={"objects": [web]}))
+def load_with_sleep(folder, hook, seconds, **spec):
+    pod = template("web", **spec)
+    pod["spec"]["containers"][0]["lifecycle"] = {hook: {"sleep": {"seconds": seconds}}}
+    web = stored("Deployment", "web", {"selector": {"matchLabels": {"app": "web"}}, "template": pod})
+    return load_simulation(Cluster().write(folder, workloads={"objects": [web | {"metadata": {"name": "web"}}]}))
+
+
+@pytest.mark.parametrize(("hook", "seconds"), [("preStop", "5s"), ("preStop", -1), ("preStop", 31), ("postStart", 31)])
+def test_a_sleep_in_a_manifest_is_a_number_within_the_grace_period(tmp_path, hook, seconds):
+    with pytest.raises(InputError, match=rf"{hook}\.sleep\.seconds.*terminationGracePeriodSeconds \(30\)"):
+        load_with_sleep(tmp_path, hook, seconds)
+
+
+def test_a_sleep_may_take_the_whole_grace_period(tmp_path):
+    assert load_with_sleep(tmp_path, "preStop", 60, terminationGracePeriodSeconds=60).of("Deployment")
+
+
+def test_the_seconds_of_a_sleep_are_shown():
+    old, new = ({"lifecycle": {"preStop": {"sleep": {"seconds": seconds}}}} for seconds in (5, 60))
+    (leaf,) = changed_leaves(old, new)
+    assert shown_value(leaf.new, leaf, None) == "60"
 
 
 def test_a_run_has_the_sleep_of_a_change(tmp_path):

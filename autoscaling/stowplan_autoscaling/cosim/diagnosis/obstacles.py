@@ -65,7 +65,8 @@ def drain_obstacles(assembly: Assembly, node: str, lives: Sequence[PodLife]) -> 
     server, now, loop = assembly.server, assembly.kernel.now, assembly.supply
     machine = None if assembly.provider is None else assembly.provider.machines.get(node)
     pool = loop.node_pools[machine.pool.name] if isinstance(loop, KarpenterLoop) and machine is not None else None
-    is_forced = pool is not None and pool.termination_grace_period is not None
+    held = loop.state.claim(node) if isinstance(loop, KarpenterLoop) else None
+    is_forced = held is not None and held.claim is not None and held.claim.termination_grace_period is not None
     for life in lives:
         pod, owner = server.get("Pod", life.key), owner_name(life)
         if assembly.player.upgrade is not None and owner in assembly.player.upgrade.returned:
@@ -90,7 +91,8 @@ def drain_obstacles(assembly: Assembly, node: str, lives: Sequence[PodLife]) -> 
             elif status.disruptions_allowed < 1 and not is_free(pod, budget):
                 is_strict = status.desired_healthy >= status.expected_pods
                 cause = "pdb" if is_strict else "pdb-waits"
-                if pod in assembly.broken or (not is_strict and _has_broken_pods(assembly, life)):
+                # A node's own pod here is a guard, of whose peers one is unready or missing.
+                if life.is_own or pod in assembly.broken or (not is_strict and _has_broken_pods(assembly, life)):
                     cause = "pdb-unhealthy"
                 elif _cannot_count(assembly, budget, owner):
                     cause = "pdb-uncounted"

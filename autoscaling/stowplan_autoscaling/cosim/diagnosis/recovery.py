@@ -370,7 +370,7 @@ class RecoveryWatch:
         ]
         lives: dict[str, list[PodLife]] = {name: [] for name in (only_draining and draining) or upgrade.old}
         for life in assembly.book.lives.values():
-            if life.node in lives and not life.is_own:
+            if life.node in lives and upgrade.must_evict(life):
                 lives[life.node].append(life)
         return list(dict.fromkeys(each for name in lives for each in drain_obstacles(assembly, name, lives[name])))
 

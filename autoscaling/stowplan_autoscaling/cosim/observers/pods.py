@@ -110,8 +110,9 @@ class PodLife:
         """The pod's node was requested and began to take pods at these times; both are 0 if it predates the pod."""
         self.was_deleted = False
         self.cause: Change | None = None
-        owner = controller_of(pod.metadata)
-        self.is_own = is_guard_pod(pod.metadata) if owner is None else owner.kind in _PER_NODE
+        meta = pod.metadata
+        owner = controller_of(meta)
+        self.is_own = is_guard_pod(meta.namespace, meta.name, meta.labels) if owner is None else owner.kind in _PER_NODE
         self.cpu = request.milli_cpu
         self.memory = request.memory
         self.gpus = gpus_in(request.scalar) if request.scalar else 0

@@ -105,7 +105,8 @@ def _with_successors(pool: Pool, successors: Mapping[str, Successor], gone: Coll
     given = {name: machine for name, machine in pool.given.items() if name not in gone}
     given |= {name: (new.machine, new.offer) for name, new in successors.items() if name in given}
     spec = pool.spec if len(given) == len(pool.given) else pool.spec.model_copy(update={"initial": pool.replicas})
-    return dataclasses.replace(pool, spec=spec, given=given, drifted=frozenset())
+    periods = {name: period for name, period in pool.grace_periods.items() if name not in successors}
+    return dataclasses.replace(pool, spec=spec, given=given, drifted=frozenset(), grace_periods=periods)
 
 
 def _nodes_with_local_volumes(simulation: LoadedSimulation) -> Iterator[str]:

@@ -2,12 +2,9 @@
 
 from __future__ import annotations
 
-from typing import TYPE_CHECKING, Final
+from typing import Final
 
-from .records import Cloud, Service
-
-if TYPE_CHECKING:
-    from stowplan_scheduler.objects import ObjectMeta
+from .records import Cloud, Labels, Service
 
 OTHERS: Final = (
     Cloud(name="openstack", title="OpenStack", id_prefix="openstack:"),
@@ -29,6 +26,6 @@ VIRTUAL_NODE_ROLE: Final = "node-role.kubernetes.io/virtual-node"
 """The virtual nodes of Oracle Cloud have this label."""
 
 
-def is_guard_pod(pod: ObjectMeta) -> bool:
+def is_guard_pod(namespace: str, name: str, labels: Labels) -> bool:
     """Return whether a pod is one that an operator of OpenShift keeps on each control plane node, without owning it."""
-    return pod.namespace.startswith("openshift-") and "-guard-" in pod.name and pod.labels.get("app") == "guard"
+    return namespace.startswith("openshift-") and "-guard-" in name and labels.get("app") == "guard"

@@ -63,15 +63,14 @@ def _longest_grace(pods: Sequence[tuple[Key, Object]]) -> int:
 
 
 def _grace_of_node(node: Object, dump: Dump) -> float:
-    """Return the terminationGracePeriod of a node's NodeClaim, or else of its NodePool, or 0 if neither has one."""
+    """Return the terminationGracePeriod of a node's NodeClaim, or without a claim its NodePool's, or 0 for none."""
     name, pool = key_of(node).name, dig(node, "metadata", "labels", KARPENTER_POOL_LABEL)
     claims = (value for value in (*dump.deleted, *dump.of("NodeClaim")) if value["kind"] == "NodeClaim")
     specs = [claim.get("spec") for claim in claims if dig(claim, "status", "nodeName") == name]
     specs += [dig(value, "spec", "template", "spec") for value in dump.of("NodePool") if key_of(value).name == pool]
-    for spec in specs:
-        if isinstance(period := dig(spec, "terminationGracePeriod"), str):
-            with suppress(ValueError):
-                return parse_duration(period) / SECOND
+    if isinstance(period := dig(next(filter(None, specs), {}), "terminationGracePeriod"), str):
+        with suppress(ValueError):
+            return parse_duration(period) / SECOND
     return 0.0
 
 

@@ -5,6 +5,7 @@ from __future__ import annotations
 from collections.abc import Sequence
 from typing import Any, Final, NamedTuple
 
+from stowplan_autoscaling.ecosystem.clouds.other import is_guard_pod
 from stowplan_autoscaling.kernel import MINUTE
 from stowplan_autoscaling.loading.manifests import Manifest
 from stowplan_autoscaling.loading.owners import at, entries
@@ -45,7 +46,9 @@ def broken_pods(objects: Sequence[Manifest]) -> set[str]:
         spec = at(pod.value, "spec")
         if pod.kind != "Pod" or spec.get("nodeName") in lost_nodes or spec.get("restartPolicy", "Always") != "Always":
             continue
-        if container_failure(pod.value) or 0 < _time(_ready(pod)) < taken - LONGEST_START:
+        # A guard has nothing to start. It is unready because its part of the control plane is.
+        is_guard = is_guard_pod(pod.namespace, pod.name, at(pod.value, "metadata", "labels"))
+        if is_guard or container_failure(pod.value) or 0 < _time(_ready(pod)) < taken - LONGEST_START:
             broken.add(pod.key)
     return broken
 

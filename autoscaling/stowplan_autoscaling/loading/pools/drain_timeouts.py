@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+from collections import defaultdict
 from collections.abc import Sequence
 
 from stowplan_autoscaling.kernel import SECOND
@@ -12,14 +13,21 @@ from stowplan_autoscaling.spec.values import parse_duration
 
 def drain_timeouts(objects: Sequence[Manifest]) -> dict[str, int]:
     """Return the nanoseconds of the drain timeout by node, for the nodes that have one."""
-    groups = {(group.kind, group.name): group for group in objects if group.api_version.startswith("cluster.x-k8s.io/")}
+    groups: dict[tuple[str, str], list[Manifest]] = defaultdict(list)
+    for group in objects:
+        if group.api_version.startswith("cluster.x-k8s.io/"):
+            groups[group.kind, group.name].append(group)
     timeouts = {}
     for node in (found for found in objects if found.kind == "Node"):
-        owner = str(at(node.value, "metadata", "annotations").get("cluster.x-k8s.io/owner-name"))
+        annotations = at(node.value, "metadata", "annotations")
+        owner = str(annotations.get("cluster.x-k8s.io/owner-name"))
+        namespace = annotations.get("cluster.x-k8s.io/cluster-namespace")
         # Cluster API names a MachineSet after its MachineDeployment, with one suffix.
         keys = ("MachineSet", owner), ("MachinePool", owner), ("MachineDeployment", owner.rpartition("-")[0])
-        group = next((groups[key] for key in keys if key in groups), None)
-        if group is not None and (timeout := _timeout_of(group)) > 0:
+        matches = [group for key in keys for group in groups[key] if namespace in {None, group.namespace}]
+        # An older snapshot lacks the node's namespace, so a name that several clusters have says nothing.
+        is_clear = len({group.namespace for group in matches}) == 1
+        if is_clear and (timeout := _timeout_of(matches[0])) > 0:
             timeouts[node.name] = timeout
     return timeouts
 

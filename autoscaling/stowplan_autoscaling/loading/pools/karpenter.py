@@ -25,6 +25,7 @@ from stowplan_autoscaling.spec.gaps import Notices, new_gap
 from stowplan_autoscaling.spec.karpenter import ClaimSpec, Kubelet, PoolSpec, Template
 from stowplan_autoscaling.spec.node_pools import NEVER, Disruption, NodePool, duration_of
 from stowplan_autoscaling.spec.simulation import SimulationSpec
+from stowplan_autoscaling.spec.values import parse_duration
 from stowplan_autoscaling.supply.karpenter import labels as keys
 from stowplan_autoscaling.supply.karpenter.requirement import Requirement, exists, one_of
 from stowplan_autoscaling.supply.karpenter.requirements import Requirements
@@ -100,7 +101,9 @@ class KarpenterPools:
             initial = 0 if members or earlier is not manifest else spec.replicas
             still = disruption.model_copy(update={"consolidate_after": NEVER})
             fields |= {"initial": initial, "max": spec.replicas, "disruption": still}
-        return replace(pool, spec=pool.spec.model_copy(update=fields), replicas=spec.replicas)
+        of_today = dict.fromkeys(members, before.spec.termination_grace_period) | _grace_periods(self._pool_objects)
+        periods = {name: of_today[name] for name in members if of_today[name] != disruption.termination_grace_period}
+        return replace(pool, spec=pool.spec.model_copy(update=fields), replicas=spec.replicas, grace_periods=periods)
 
     def node(self, claim: Manifest, objects: Sequence[Manifest]) -> Manifest:
         """Return the node that an unlaunched NodeClaim would get: the cheapest with room for its requests."""
@@ -362,6 +365,18 @@ def _drifted_claims(pool_objects: PoolObjects) -> set[str]:
             if isinstance(each, dict) and (each.get("type"), each.get("status")) == ("Drifted", "True"):
                 found.add(str(status.get("nodeName") or claim.name))
     return found
+
+
+def _grace_periods(pool_objects: PoolObjects) -> dict[str, int | None]:
+    """Return by node the terminationGracePeriod of each NodeClaim whose spec is shown, or None if it has none."""
+    periods = {}
+    for claim in pool_objects.of(CLAIM, KARPENTER):
+        if spec := _mapping(claim.value, "spec"):
+            node = str(_mapping(claim.value, "status").get("nodeName") or claim.name)
+            period = spec.get("terminationGracePeriod")
+            with suppress(ValueError):
+                periods[node] = None if period is None else parse_duration(str(period))
+    return periods
 
 
 def _mapping(value: Any, key: str) -> dict[str, Any]:

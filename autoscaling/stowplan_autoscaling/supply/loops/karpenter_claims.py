@@ -74,7 +74,7 @@ class Claims:
             capacity=numbers.capacity,
             allocatable=numbers.allocatable,
             expire_after=pool.expire_after,
-            termination_grace_period=pool.termination_grace_period,
+            termination_grace_period=machine.pool.grace_periods.get(machine.node, pool.termination_grace_period),
         )
         self.update(claim)
         return claim

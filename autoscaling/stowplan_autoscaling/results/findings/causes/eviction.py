@@ -145,7 +145,8 @@ DRAINS: Final = {
         Fix(_UNPROTECT, _allow_disruption, for_need=needs.instead_of_unprotecting),
     ),
     "task": Cause(
-        "karpenter.sh/do-not-disrupt protects {objects} until it ends", "set terminationGracePeriod in the NodePool"
+        "karpenter.sh/do-not-disrupt protects {objects} until it ends",
+        "set terminationGracePeriod in the NodePool, which limits the wait only on nodes launched after that",
     ),
     "disruption-budget": Cause(
         "a disruption budget of {objects} allows 0 drifted nodes",

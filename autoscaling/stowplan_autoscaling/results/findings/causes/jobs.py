@@ -34,7 +34,7 @@ def _protect(problem: Problem) -> Remedy:
     return Remedy(settings=settings, text=f'annotate the pods with {key}: "{value}"')
 
 
-MORE_GRACE: Final = "raise terminationGracePeriod above the time that the pods need"
+MORE_GRACE: Final = "raise terminationGracePeriod above the time that the pods need; existing nodes keep theirs"
 
 REASONS: Final = {
     "grace-period": Cause("their pods were deleted when the terminationGracePeriod of {by} ran out", MORE_GRACE),
