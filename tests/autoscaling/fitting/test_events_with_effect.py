@@ -149,11 +149,14 @@ def test_a_deleted_node_is_a_finding_once_its_pods_have_had_their_time(deleted, 
     assert all("Node old" in symptom.objects for symptom in found)
 
 
-def test_a_deleted_node_has_the_grace_period_of_its_pool():
+def test_a_deleted_node_has_the_grace_period_of_its_claim_or_else_its_pool():
     old = node("old", {"karpenter.sh/nodepool": "jobs"})
     old["metadata"]["deletionTimestamp"] = at("09:00")
     spec = {"template": {"spec": {"terminationGracePeriod": "48h"}}}
-    assert symptoms(old, dumped("NodePool", "jobs", "karpenter.sh/v1", "", spec=spec)) == []
+    pool = dumped("NodePool", "jobs", "karpenter.sh/v1", "", spec=spec)
+    assert symptoms(old, pool) == []
+    claim = dumped("NodeClaim", "a", "karpenter.sh/v1", "", spec={"expireAfter": "720h"}, status={"nodeName": "old"})
+    assert [found.cause for found in symptoms(old, pool, claim)] == ["deleting"]
 
 
 def test_a_dead_node_is_the_fault_although_its_deletion_has_begun():
