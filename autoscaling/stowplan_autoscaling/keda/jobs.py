@@ -20,6 +20,7 @@ from stowplan_scheduler.objects import ApiStruct, ObjectMeta
 
 from .fallback import TriggerReading
 from .objects import DEFAULT_MAX_REPLICAS, DEFAULT_POLLING_INTERVAL, PAUSE, ScaleTrigger, is_set
+from .refusals import check_readable
 from .triggers import ExternalTrigger, read_triggers
 
 JOB_LABEL: Final = "scaledjob.keda.sh/name"
@@ -90,6 +91,7 @@ def decode_scaled_job(manifest: Mapping[str, Any]) -> ScaledJob:
     except msgspec.ValidationError as error:
         raise explain(error, value) from None
     spec, strategy = scaled.spec, scaled.spec.scaling_strategy
+    check_readable(spec.triggers)
     if not scaled.triggers():
         raise FieldError("spec.triggers", "must have a trigger that is neither cpu nor memory")
     if spec.polling_interval < 1:

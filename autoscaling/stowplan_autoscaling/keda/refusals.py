@@ -7,11 +7,16 @@ methods and `deprecated` tags in pkg/scalers of KEDA 2.15 to 2.21. A release is 
 from __future__ import annotations
 
 import math
-from collections.abc import Callable, Collection, Mapping
+from collections.abc import Callable, Collection, Mapping, Sequence
 from typing import Final, NamedTuple
 
+from stowplan_autoscaling.hpa.objects import AVERAGE_VALUE, UTILIZATION
+from stowplan_autoscaling.inputs.errors import FieldError
+from stowplan_scheduler.quantity import QuantityError, parse_quantity
+
+from .objects import ScaleTrigger
 from .queues import is_on
-from .triggers import FIRST_RELEASES, KAFKA, LATER_RABBIT_MODES
+from .triggers import FIRST_RELEASES, KAFKA, LATER_RABBIT_MODES, QUEUE_LENGTH, RABBIT_RATES, RESOURCES, resource_type
 
 NEWEST_RELEASE: Final = 21
 
@@ -24,9 +29,11 @@ class Refusal(NamedTuple):
     scalers: tuple[str, ...]
     fault: str
     fix: str
-    applies: Callable[[Metadata], object]
+    applies: Callable[[ScaleTrigger], object]
     since: int = 0
     until: float = math.inf
+    field: str = ""
+    """The field that a run cannot read either, if there is one."""
 
 
 def _is_amqp(metadata: Metadata) -> bool:
@@ -35,57 +42,80 @@ def _is_amqp(metadata: Metadata) -> bool:
     return protocol == "amqp" or (protocol == "auto" and metadata.get("host", "").startswith(("amqp://", "amqps://")))
 
 
+def _is_given(metadata: Metadata, key: str) -> bool:
+    return bool(metadata.get(key) or metadata.get(f"{key}FromEnv"))
+
+
 def _has_amount(metadata: Metadata, key: str) -> bool:
     return metadata.get(key, "") not in {"", "0"}
 
 
+def _has_target(metadata: Metadata) -> bool:
+    return _has_amount(metadata, "value") or _has_amount(metadata, "queueLength")
+
+
+def _has_resource_target(trigger: ScaleTrigger) -> bool:
+    value = trigger.metadata.get("value", "")
+    if resource_type(trigger) == UTILIZATION:
+        return value.isdecimal() and int(value) > 0
+    try:
+        parse_quantity(value)
+    except QuantityError:
+        return False
+    return True
+
+
+def _rabbit(fault: str, fix: str, applies: Callable[[Metadata], object], key: str = "") -> Refusal:
+    return Refusal(("rabbitmq",), fault, fix, lambda t: applies(t.metadata), field=f"metadata.{key}" if key else "")
+
+
+def _two_types(scalers: tuple[str, ...], until: float = math.inf) -> Refusal:
+    fault, fix = "both metadata.type and metricType", "remove metadata.type"
+    return Refusal(scalers, fault, fix, lambda t: t.metadata.get("type") and t.metric_type, until=until)
+
+
 def _removed(scalers: tuple[str, ...], key: str, since: int, fix: str) -> Refusal:
-    return Refusal(scalers, f"metadata.{key}, which KEDA 2.{since} removed", fix, lambda m: m.get(key), since)
+    return Refusal(scalers, f"metadata.{key}, which KEDA 2.{since} removed", fix, lambda t: t.metadata.get(key), since)
 
 
 def _needs_http(key: str, is_set: Callable[[Metadata, str], bool]) -> Refusal:
     fix = f"remove {key}, or use the protocol http"
-    return Refusal(("rabbitmq",), f"{key} over AMQP", fix, lambda m: is_set(m, key) and _is_amqp(m))
+    return _rabbit(f"{key} over AMQP", fix, lambda m: is_set(m, key) and _is_amqp(m))
 
 
 def _needs_topic(scalers: tuple[str, ...], key: str, since: int = 0) -> Refusal:
-    def applies(metadata: Metadata) -> bool:
-        return is_on(metadata, key) and not (metadata.get("topic") or metadata.get("topicFromEnv"))
+    def applies(trigger: ScaleTrigger) -> bool:
+        return is_on(trigger.metadata, key) and not _is_given(trigger.metadata, "topic")
 
     return Refusal(scalers, f"{key} without a topic", f"name the topic, or remove {key}", applies, since)
 
 
 def _exclusive(scalers: tuple[str, ...], key: str, other: str, since: int = 0) -> Refusal:
-    fault = f"both {key} and {other}"
-    return Refusal(scalers, fault, "remove one of the two", lambda m: is_on(m, key) and is_on(m, other), since)
+    fault, fix = f"both {key} and {other}", "remove one of the two"
+    return Refusal(scalers, fault, fix, lambda t: is_on(t.metadata, key) and is_on(t.metadata, other), since)
 
 
+_MODES: Final = (QUEUE_LENGTH, *RABBIT_RATES)
 _REFUSALS: Final = (
-    Refusal(
-        ("rabbitmq",),
+    _rabbit(
         "queueLength beside mode or value",
         "replace queueLength by mode and value",
         lambda m: _has_amount(m, "queueLength") and (m.get("mode") or _has_amount(m, "value")),
     ),
-    Refusal(
-        ("rabbitmq",),
-        "value without mode",
-        "add a mode, such as QueueLength",
-        lambda m: _has_amount(m, "value") and not m.get("mode"),
+    _rabbit(
+        "value without mode", "add a mode, such as QueueLength", lambda m: _has_amount(m, "value") and not m.get("mode")
     ),
-    Refusal(
-        ("rabbitmq",),
+    _rabbit(
         "a protocol other than auto, amqp or http",
         "write amqp or http, which also cover TLS",
         lambda m: m.get("protocol", "").isalpha() and m["protocol"] not in {"auto", "amqp", "http"},
     ),
-    Refusal(
-        ("rabbitmq",),
-        "a mode that came with KEDA 2.18",
-        "run KEDA 2.18 or newer",
-        lambda m: m.get("mode") in LATER_RABBIT_MODES,
-        until=18,
-    ),
+    _rabbit("an unknown mode", f"use {' or '.join(_MODES)}", lambda m: m.get("mode", "") not in {"", *_MODES}, "mode"),
+    _rabbit("mode without value", "add a value above 0", lambda m: m.get("mode") and not _has_target(m), "value"),
+    _rabbit("a rate over AMQP", "set protocol: http", lambda m: m.get("mode") in RABBIT_RATES and _is_amqp(m), "mode"),
+    _rabbit(
+        "a mode that came with KEDA 2.18", "run KEDA 2.18 or newer", lambda m: m.get("mode") in LATER_RABBIT_MODES
+    )._replace(until=18),
     _needs_http("excludeUnacknowledged", is_on),
     _needs_http("useRegex", is_on),
     _needs_http("timeout", _has_amount),
@@ -93,7 +123,23 @@ _REFUSALS: Final = (
     _needs_topic(("kafka",), "ensureEvenDistributionOfPartitions", 18),
     _exclusive(KAFKA, "limitToPartitionsWithLag", "allowIdleConsumers"),
     _exclusive(("kafka",), "limitToPartitionsWithLag", "ensureEvenDistributionOfPartitions", 18),
-    _removed(("cpu", "memory"), "type", 18, "replace metadata.type by metricType"),
+    _removed(RESOURCES, "type", 18, "replace metadata.type by metricType"),
+    _two_types(RESOURCES, until=16),
+    _two_types(("datadog",)),
+    Refusal(
+        RESOURCES,
+        "no valid metricType",
+        "set metricType to Utilization or AverageValue",
+        lambda t: resource_type(t) not in {UTILIZATION, AVERAGE_VALUE},
+        field="metricType",
+    ),
+    Refusal(
+        RESOURCES,
+        "no valid value",
+        "write a percentage such as 60 for Utilization, or a quantity such as 500m for AverageValue",
+        lambda t: not _has_resource_target(t),
+        field="metadata.value",
+    ),
     _removed(("ibmmq",), "tls", 18, "replace tls by unsafeSsl")._replace(until=20),
     _removed(("gcp-pubsub",), "subscriptionSize", 20, "replace subscriptionSize by mode and value"),
     _removed(("huawei-cloudeye",), "minMetricValue", 20, "replace minMetricValue by activationTargetMetricValue"),
@@ -105,12 +151,37 @@ _REFUSALS: Final = (
         for scaler, first in FIRST_RELEASES.items()
     ),
 )
+_REDIS: Final = [f"redis{mode}{kind}" for mode in ("", "-cluster", "-sentinel") for kind in ("", "-streams")]
+_ADDRESSES: Final = {
+    "rabbitmq": ("host",),
+    "prometheus": ("serverAddress",),
+    **dict.fromkeys(KAFKA, ("bootstrapServers",)),
+    **dict.fromkeys(_REDIS, ("address", "addresses", "host", "hosts")),
+}
 
 
-def refusal_of(scaler: str, metadata: Metadata, releases: Collection[int]) -> Refusal | None:
+def lacks_address(trigger: ScaleTrigger) -> bool:
+    """Return whether a trigger needs an address, and has none in its metadata, a variable or an authentication."""
+    keys = _ADDRESSES.get(trigger.type, ())
+    return bool(keys) and not (trigger.authentication_ref or any(_is_given(trigger.metadata, key) for key in keys))
+
+
+NO_ADDRESS: Final = Refusal(tuple(_ADDRESSES), "no address", "restore its address or authenticationRef", lacks_address)
+"""Triggers that are written for a simulation often omit the address, so this counts only if a change removes it."""
+
+
+def check_readable(triggers: Sequence[ScaleTrigger]) -> None:
+    """Raise FieldError for a trigger that KEDA refuses, if a run cannot read it either."""
+    for index, trigger in enumerate(triggers):
+        for rule in _REFUSALS:
+            if rule.field and trigger.type in rule.scalers and rule.applies(trigger):
+                raise FieldError(f"spec.triggers[{index}].{rule.field}", f"the trigger has {rule.fault}; {rule.fix}")
+
+
+def refusal_of(trigger: ScaleTrigger, releases: Collection[int]) -> Refusal | None:
     """Return a rule by which all of these releases refuse a trigger. Without any, every release must refuse it."""
     for rule in _REFUSALS:
         is_in_force = all(rule.since <= release < rule.until for release in releases or (0, NEWEST_RELEASE))
-        if scaler in rule.scalers and is_in_force and rule.applies(metadata):
+        if trigger.type in rule.scalers and is_in_force and rule.applies(trigger):
             return rule
     return None

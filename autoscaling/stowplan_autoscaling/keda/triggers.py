@@ -20,9 +20,8 @@ from urllib.parse import quote_plus
 
 from msgspec.structs import replace
 
-from stowplan_autoscaling.hpa.objects import AVERAGE_VALUE, UTILIZATION, VALUE
+from stowplan_autoscaling.hpa.objects import AVERAGE_VALUE, VALUE
 from stowplan_autoscaling.inputs.errors import FieldError, shown
-from stowplan_scheduler.quantity import QuantityError, parse_quantity
 
 from .cron import Window, label_of, window_of
 from .objects import ScaledObject, ScaleTrigger
@@ -136,7 +135,7 @@ _SCALERS: Final[Mapping[str, _Scaler]] = {
 }
 _FROM_ENV: Final = ("consumerGroup", "queueURL")
 LATER_RABBIT_MODES: Final = ("DeliverGetRate", "PublishedToDeliveredRatio", "ExpectedQueueConsumptionTime")
-_RABBIT_RATES: Final = ("MessageRate", *LATER_RABBIT_MODES)
+RABBIT_RATES: Final = ("MessageRate", *LATER_RABBIT_MODES)
 
 # What the other scalers call their target, and its default where there is one: schema/generated/scalers-schema.json.
 _TARGETS: Final = (
@@ -162,7 +161,7 @@ _DEFAULTS: Final[Mapping[float, tuple[str, ...]]] = {
     100: ("azure-cosmosdb", "gcp-cloudtasks", "gcp-storage", "graphite"),
 }  # fmt: skip
 _ACTIVATIONS: Final = {"artemis-queue": 10}
-_RESOURCES: Final = ("cpu", "memory")
+RESOURCES: Final = ("cpu", "memory")
 _ADDED: Final = {
     16: "beanstalkd",
     17: "nsq temporal",
@@ -179,7 +178,7 @@ _OTHERS: Final = (
     "loki metrics-api mongodb mssql mysql new-relic openstack-metric postgresql predictkube solace-event-queue solr "
     "splunk stan"
 )
-_TYPES: Final = (*_SCALERS, *_RESOURCES, *chain(*_DEFAULTS.values()), *FIRST_RELEASES, *_OTHERS.split())
+_TYPES: Final = (*_SCALERS, *RESOURCES, *chain(*_DEFAULTS.values()), *FIRST_RELEASES, *_OTHERS.split())
 _DASHES: Final = str.maketrans(dict.fromkeys("/.:%()", "-"))
 _RANGE: Final = re.compile(r"\s*([0-9]{1,9})(?:-([0-9]{1,9}))?\s*")
 
@@ -193,7 +192,7 @@ def triggers_of(scaled_object: ScaledObject) -> tuple[Trigger, ...]:
     return read_triggers(
         [
             each
-            if each.type in _RESOURCES
+            if each.type in RESOURCES
             else replace(
                 each,
                 metric_type=VALUE if modifiers.metric_type == VALUE else AVERAGE_VALUE,
@@ -211,7 +210,7 @@ def _with_target(metadata: Mapping[str, str]) -> dict[str, str]:
 def read_triggers(triggers: Sequence[ScaleTrigger]) -> tuple[Trigger, ...]:
     """The same of spec.triggers. Raises FieldError."""
     return tuple(
-        _resource(trigger, index) if trigger.type in _RESOURCES else _external(trigger, index)
+        _resource(trigger, index) if trigger.type in RESOURCES else _external(trigger, index)
         for index, trigger in enumerate(triggers)
     )
 
@@ -225,9 +224,7 @@ def _external(trigger: ScaleTrigger, index: int) -> ExternalTrigger:
     for name in scaler.needs:
         if not (_named(metadata, name) if name in _FROM_ENV else metadata.get(name)):
             raise FieldError(f"{path}.metadata.{name}", "is required")
-    if trigger.type == "rabbitmq":
-        _check_mode(metadata, f"{path}.metadata")
-    elif trigger.type in KAFKA and limited_partitions(metadata) == 0:
+    if trigger.type in KAFKA and limited_partitions(metadata) == 0:
         message = f"{shown(metadata['partitionLimitation'])}: must be partitions and ranges, as in 1,2,10-20"
         raise FieldError(f"{path}.metadata.partitionLimitation", message)
     target = next((name for name in scaler.target if metadata.get(name)), scaler.target[0])
@@ -274,7 +271,7 @@ def target_key(scaler: str, metadata: Mapping[str, str]) -> str | None:
 
 def read_keys(scaler: str, metadata: Mapping[str, str]) -> set[str]:
     """Return the keys of a trigger's metadata that a run reads."""
-    if scaler in _RESOURCES:
+    if scaler in RESOURCES:
         return {"type", "value", "containerName"}
     if scaler in _SCALERS:
         known = _SCALERS[scaler]
@@ -297,7 +294,7 @@ def is_http(metadata: Mapping[str, str], *, has_http_host: bool = False) -> bool
         return protocol == "http"
     if "://" in metadata.get("host", ""):
         return metadata["host"].startswith("http")
-    return has_http_host or metadata.get("mode") in _RABBIT_RATES or metadata.get("useRegex", "").lower() == "true"
+    return has_http_host or metadata.get("mode") in RABBIT_RATES or metadata.get("useRegex", "").lower() == "true"
 
 
 def limited_partitions(metadata: Mapping[str, str]) -> int | None:
@@ -306,16 +303,6 @@ def limited_partitions(metadata: Mapping[str, str]) -> int | None:
         return None
     ranges = [_RANGE.fullmatch(each) for each in metadata["partitionLimitation"].split(",")]
     return sum(max(int(each[2] or each[1]) - int(each[1]) + 1, 0) for each in ranges if each) if all(ranges) else 0
-
-
-def _check_mode(metadata: Mapping[str, str], path: str) -> None:
-    mode = metadata.get("mode")
-    if mode and mode not in {QUEUE_LENGTH, *_RABBIT_RATES}:
-        raise FieldError(f"{path}.mode", f"{shown(mode)}: must be one of {', '.join((QUEUE_LENGTH, *_RABBIT_RATES))}")
-    if mode and not (metadata.get("value") or metadata.get("queueLength")):
-        raise FieldError(f"{path}.value", "is required")
-    if mode in _RABBIT_RATES and not is_http(metadata):
-        raise FieldError(f"{path}.mode", f"{shown(mode)}: needs the protocol http")
 
 
 def _number(metadata: Mapping[str, str], name: str, scaler: _Scaler, path: str, default: float | None) -> float:
@@ -336,26 +323,17 @@ def _number(metadata: Mapping[str, str], name: str, scaler: _Scaler, path: str, 
     return value
 
 
+def resource_type(trigger: ScaleTrigger) -> str:
+    """Return the metric type of a cpu or memory trigger. Where KEDA accepts both fields, metadata.type wins."""
+    return trigger.metadata.get("type") or trigger.metric_type
+
+
 def _resource(trigger: ScaleTrigger, index: int) -> ResourceTrigger:
-    path = f"spec.triggers[{index}]"
-    # Up to KEDA 2.17, metadata.type says the same.
-    metric_type = trigger.metric_type or trigger.metadata.get("type", "")
-    if metric_type not in {UTILIZATION, AVERAGE_VALUE}:
-        raise FieldError(f"{path}.metricType", f"{shown(metric_type)}: must be Utilization or AverageValue")
-    value = trigger.metadata.get("value", "")
-    if metric_type == UTILIZATION:
-        if not value.isdecimal() or int(value) == 0:
-            raise FieldError(f"{path}.metadata.value", f"{shown(value)}: must be a percentage, such as 60")
-    else:
-        try:
-            parse_quantity(value)
-        except QuantityError as error:
-            raise FieldError(f"{path}.metadata.value", f"{shown(value)}: {error}") from None
     return ResourceTrigger(
         index=index,
         resource=trigger.type,
-        metric_type=metric_type,
-        value=value,
+        metric_type=resource_type(trigger),
+        value=trigger.metadata.get("value", ""),
         container=trigger.metadata.get("containerName", ""),
     )
 

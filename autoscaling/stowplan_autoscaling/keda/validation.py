@@ -26,6 +26,7 @@ from .objects import (
     ScaledObject,
     ScaledObjectSpec,
 )
+from .refusals import check_readable
 from .triggers import ExternalTrigger, Trigger, triggers_of
 
 _LEAST: Final = {
@@ -62,6 +63,7 @@ def check_scaled_object(scaled_object: ScaledObject) -> tuple[Trigger, ...]:
     _check_bounds(scaled_object)
     _check_paused_replicas(scaled_object)
     _check_trigger_list(spec)
+    check_readable(spec.triggers)
     triggers = triggers_of(scaled_object)
     if scaled_object.modifiers is not None:
         check_modifiers(scaled_object.modifiers, triggers)

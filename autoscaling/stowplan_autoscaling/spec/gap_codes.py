@@ -184,6 +184,7 @@ GAP_CODES: Final[Mapping[str, GapCode]] = {
         "The change or drill affects a [frozen](workloads.md#what-is-frozen) workload",
         brief="the change affects a workload whose replicas cannot be simulated",
     ),
+    "trigger-broken": GapCode("The change affects a workload with a KEDA trigger that was already broken"),
     "workload-deleted": GapCode(
         "A workload ran in the window and has since been deleted, so its placement rules are not known"
     ),

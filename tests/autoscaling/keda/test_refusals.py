@@ -2,11 +2,18 @@
 
 import pytest
 
-from stowplan_autoscaling.keda.refusals import refusal_of
+from stowplan_autoscaling.keda.objects import ScaleTrigger
+from stowplan_autoscaling.keda.refusals import lacks_address, refusal_of
 from stowplan_autoscaling.keda.triggers import is_unknown_scaler
 
 RELEASES = range(15, 22)
 LAG, EVEN = "limitToPartitionsWithLag", "ensureEvenDistributionOfPartitions"
+OLD = {"type": "Utilization", "value": "60"}
+
+
+def trigger_of(scaler, settings):
+    metadata = dict(settings)
+    return ScaleTrigger(type=scaler, metric_type=metadata.pop("metricType", ""), metadata=metadata)
 
 
 @pytest.mark.parametrize(
@@ -20,6 +27,10 @@ LAG, EVEN = "limitToPartitionsWithLag", "ensureEvenDistributionOfPartitions"
         ("rabbitmq", {"host": "amqp://broker", "protocol": "auto", "timeout": "500"}, RELEASES),
         ("rabbitmq", {"protocol": "https"}, RELEASES),
         ("rabbitmq", {"mode": "DeliverGetRate", "value": "5"}, range(15, 18)),
+        ("rabbitmq", {"mode": "Rate", "value": "5"}, RELEASES),
+        ("rabbitmq", {"mode": "QueueLength"}, RELEASES),
+        ("rabbitmq", {"mode": "MessageRate", "value": "5", "host": "amqp://broker"}, RELEASES),
+        ("rabbitmq", {"mode": "MessageRate", "value": "5", "hostFromEnv": "HOST"}, ()),
         ("rabbitmq", {}, ()),
         ("rabbitmq", {"queueLength": "5"}, ()),
         ("rabbitmq", {"mode": "QueueLength", "value": "5", "protocol": "${PROTOCOL}"}, ()),
@@ -33,8 +44,18 @@ LAG, EVEN = "limitToPartitionsWithLag", "ensureEvenDistributionOfPartitions"
         ("kafka", {EVEN: "true"}, range(18, 22)),
         ("apache-kafka", {"topic": "t", LAG: "true", EVEN: "true"}, ()),
         ("kafka", {"topicFromEnv": "TOPIC", LAG: "true", "allowIdleConsumers": "false"}, ()),
-        ("memory", {"type": "Utilization"}, range(18, 22)),
-        ("cpu", {"type": ""}, ()),
+        ("memory", OLD, range(18, 22)),
+        ("cpu", {"type": "", "metricType": "Utilization", "value": "60"}, ()),
+        ("cpu", {**OLD, "metricType": "Utilization"}, (15, 18, 19, 20, 21)),
+        ("cpu", {"value": "60"}, RELEASES),
+        ("cpu", {"metricType": "Value", "value": "60"}, RELEASES),
+        ("cpu", {"metricType": "Utilization", "value": "60%"}, RELEASES),
+        ("memory", {"metricType": "AverageValue", "value": "1GB"}, RELEASES),
+        ("memory", {"metricType": "AverageValue"}, RELEASES),
+        ("memory", {"metricType": "AverageValue", "value": "1Gi"}, ()),
+        ("datadog", {"type": "global", "metricType": "Value"}, RELEASES),
+        ("datadog", {"type": "global"}, ()),
+        ("datadog", {"metricType": "Value"}, ()),
         ("ibmmq", {"tls": "false"}, range(18, 20)),
         ("gcp-pubsub", {"subscriptionSize": "5"}, range(20, 22)),
         ("huawei-cloudeye", {"minMetricValue": "0"}, range(20, 22)),
@@ -46,13 +67,33 @@ LAG, EVEN = "limitToPartitionsWithLag", "ensureEvenDistributionOfPartitions"
     ],
 )
 def test_the_releases_that_refuse_a_trigger(scaler, metadata, refusing):
-    assert [release for release in RELEASES if refusal_of(scaler, metadata, [release])] == list(refusing)
-    assert bool(refusal_of(scaler, metadata, [])) == (refusing == RELEASES)
+    trigger = trigger_of(scaler, metadata)
+    assert [release for release in RELEASES if refusal_of(trigger, [release])] == list(refusing)
+    assert bool(refusal_of(trigger, [])) == (refusing == RELEASES)
 
 
 def test_of_several_operators_all_must_refuse_it():
-    assert not refusal_of("cpu", {"type": "Utilization"}, [17, 21])
-    assert refusal_of("cpu", {"type": "Utilization"}, [18, 21])
+    assert not refusal_of(trigger_of("cpu", OLD), [17, 21])
+    assert refusal_of(trigger_of("cpu", OLD), [18, 21])
+
+
+@pytest.mark.parametrize(
+    ("scaler", "key"),
+    [
+        ("rabbitmq", "host"),
+        ("rabbitmq", "hostFromEnv"),
+        ("kafka", "bootstrapServers"),
+        ("apache-kafka", "bootstrapServersFromEnv"),
+        ("redis", "address"),
+        ("redis-cluster", "hostsFromEnv"),
+        ("redis-sentinel-streams", "addresses"),
+        ("prometheus", "serverAddress"),
+    ],
+)
+def test_an_address_comes_from_the_metadata_or_an_authentication(scaler, key):
+    assert lacks_address(trigger_of(scaler, {key: ""}))
+    assert not lacks_address(trigger_of(scaler, {key: "redacted"}))
+    assert not lacks_address(ScaleTrigger(type=scaler, authentication_ref={"name": "broker"}))
 
 
 def test_neither_a_scaler_of_keda_nor_a_typo_is_unknown():

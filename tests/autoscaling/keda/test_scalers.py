@@ -104,7 +104,6 @@ def test_name_target_and_activation(kind, metadata, read):
     [
         ("kafak", {"lagThreshold": "5"}, "did you mean kafka"),
         ("kafka", {"partitionLimitation": "all"}, "partitionLimitation"),
-        ("rabbitmq", {"mode": "MessageRate", "value": "1", "protocol": "amqp"}, "needs the protocol http"),
         ("cron", {"timezone": "Mars/Olympus"}, "timezone"),
         ("cron", {"start": "@daily"}, "five fields"),
         ("cron", {"end": "0 22 * * *"}, "must differ"),
@@ -114,6 +113,12 @@ def test_name_target_and_activation(kind, metadata, read):
 def test_what_keda_refuses(kind, metadata, message):
     with pytest.raises(FieldError, match=message):
         trigger(kind, **metadata)
+
+
+def test_a_scaled_job_cannot_read_a_rate_over_amqp():
+    metadata = {"queueName": "q", "mode": "MessageRate", "value": "1", "protocol": "amqp"}
+    with pytest.raises(FieldError, match=r"metadata\.mode: .* set protocol: http"):
+        decode_scaled_job({"spec": {"jobTargetRef": {}, "triggers": [{"type": "rabbitmq", "metadata": metadata}]}})
 
 
 @pytest.mark.parametrize(

@@ -97,8 +97,8 @@ def test_given_values_win() -> None:
         (
             {"triggers": [{"type": "rabbitmq", "metadata": {"queueName": "q", "value": "5", "mode": "Rate"}}]},
             (
-                'spec.triggers[0].metadata.mode: "Rate": must be one of QueueLength, MessageRate, DeliverGetRate, '
-                "PublishedToDeliveredRatio, ExpectedQueueConsumptionTime"
+                "spec.triggers[0].metadata.mode: the trigger has an unknown mode; use QueueLength or MessageRate or "
+                "DeliverGetRate or PublishedToDeliveredRatio or ExpectedQueueConsumptionTime"
             ),
         ),
         (
@@ -111,11 +111,17 @@ def test_given_values_win() -> None:
         ),
         (
             {"triggers": [KAFKA, {"type": "cpu", "metadata": {"value": "60"}}]},
-            'spec.triggers[1].metricType: "": must be Utilization or AverageValue',
+            (
+                "spec.triggers[1].metricType: the trigger has no valid metricType; "
+                "set metricType to Utilization or AverageValue"
+            ),
         ),
         (
             {"triggers": [KAFKA, {**CPU, "metadata": {"value": "60%"}}]},
-            'spec.triggers[1].metadata.value: "60%": must be a percentage, such as 60',
+            (
+                "spec.triggers[1].metadata.value: the trigger has no valid value; "
+                "write a percentage such as 60 for Utilization, or a quantity such as 500m for AverageValue"
+            ),
         ),
         (
             {"triggers": [CPU]},

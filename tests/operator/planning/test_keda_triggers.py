@@ -3,11 +3,15 @@
 import json
 from copy import deepcopy
 
+import msgspec
 import pytest
 import yaml
 
 from stowplan_autoscaling.experiment import LocalExecutor
+from stowplan_autoscaling.experiment.wording.answer import answer_of
 from stowplan_autoscaling.inputs.errors import InputError
+from stowplan_autoscaling.keda.objects import ScaleTrigger
+from stowplan_autoscaling.keda.refusals import lacks_address, refusal_of
 from stowplan_operator.planning import Inputs, Proposal, plan
 from stowplan_operator.snapshot.anonymizer import Anonymizer
 from stowplan_operator.snapshot.redaction import redact
@@ -23,6 +27,9 @@ CPU = {"type": "cpu", "metricType": "Utilization", "metadata": {"value": "60"}}
 
 def rabbit(**metadata):
     return {"type": "rabbitmq", "metadata": {"queueName": "mail", **metadata}}
+
+
+IN_SECRET = rabbit() | {"authenticationRef": {"name": "broker"}}
 
 
 def keda(tag):
@@ -60,6 +67,15 @@ def word(report):
         ([], [scaled_job(rabbit(host="amqp://me:hush@broker", useRegex="true"))], "useRegex over AMQP"),
         ([keda("v2.17.2-1"), scaled_object(OLD_CPU)], [keda("2.18.0@sha256:00")], "which KEDA 2.18 removed"),
         ([keda("2.21.2")], [scaled_object(OLD_CPU)], "ScaledObject default/web would stop scaling"),
+        ([scaled_object(IN_SECRET)], [scaled_object(rabbit())], "[0] (rabbitmq): it has no address"),
+        ([scaled_job(rabbit(hostFromEnv="HOST"))], [scaled_job(rabbit())], "it has no address"),
+        ([keda("2.15.1"), scaled_object(OLD_CPU)], [scaled_object(CPU | OLD_CPU)], "[0] (cpu): it has both"),
+        ([scaled_object(OLD_CPU)], [scaled_object(OLD_CPU | {"metadata": {"value": "60"}})], "no valid metricType"),
+        (
+            [scaled_object(IN_SECRET)],
+            [scaled_object(rabbit(mode="MessageRate", value="5", protocol="amqp"))],
+            "over AMQP",
+        ),
     ],
 )
 def test_a_trigger_that_the_change_breaks_is_harm(planned, cluster, change, said):
@@ -76,6 +92,8 @@ def test_a_trigger_that_the_change_breaks_is_harm(planned, cluster, change, said
         ([keda("2.17.2"), scaled_object(OLD_CPU)], [keda("2.17.3")]),
         ([keda("2.18.0"), scaled_object(OLD_CPU)], [keda("2.21.2")]),
         ([scaled_object(rabbit(value="5"))], [workload("other")]),
+        ([scaled_object(rabbit(value="5"))], [workload(cpu="1100m")]),
+        ([scaled_object(rabbit(mode="Rate", value="5"))], [workload(cpu="1100m")]),
         pytest.param([scaled_object(CRON, rabbit(value="5"))], [scaled_object(CRON)], marks=pytest.mark.slow),
     ],
 )
@@ -89,12 +107,38 @@ def test_other_upgrades_pass_and_so_do_mending_a_trigger_and_changes_beside_it(p
         ([scaled_object(rabbit(value="5"))], [scaled_object(CRON, rabbit(value="9"))], "value without mode"),
         ([], [scaled_object({"type": "carrier-pigeon"})], "is no scaler of KEDA"),
         ([], [scaled_object(rabbit(hostFromEnv="HOST", useRegex="true"))], "has no history"),
+        ([scaled_object({"type": "carrier-pigeon"})], [workload(cpu="1100m")], "is no scaler of KEDA"),
+        ([scaled_object(rabbit())], [scaled_object(rabbit(), rabbit(queueName="other"))], "has no history"),
+        ([scaled_object(rabbit(host="amqp://a"))], [scaled_object(IN_SECRET | {"name": "mail"})], "has no history"),
+        ([scaled_object(CPU)], [scaled_object(CPU | {"metadata": {"value": "${CPU}"}})], "no valid value"),
+        ([scaled_object(OLD_CPU | {"metadata": {"type": "redacted", "value": "60"}})], [workload(cpu="2")], "frozen"),
     ],
 )
 def test_a_trigger_that_was_broken_or_is_not_known_freezes_its_workload(planned, cluster, change, said):
     report = planned(cluster, change)
     assert word(report) == "Not evaluated"
     assert said in str(report)
+
+
+def test_an_hpa_that_keda_left_behind_still_scales_on_cpu(planned):
+    cpu = {"type": "Resource", "resource": {"name": "cpu", "target": {"type": "Utilization", "averageUtilization": 60}}}
+    owner = {"apiVersion": "keda.sh/v1alpha1", "kind": "ScaledObject", "name": "web", "uid": "1", "controller": True}
+    hpa = {
+        "apiVersion": "autoscaling/v2",
+        "kind": "HorizontalPodAutoscaler",
+        "metadata": {"name": "keda-hpa-web", "ownerReferences": [owner]},
+        "spec": {"scaleTargetRef": {"kind": "Deployment", "name": "web"}, "maxReplicas": 4, "metrics": [cpu]},
+    }
+    report = planned([keda("2.18.0"), scaled_object(OLD_CPU), hpa], [workload(cpu="1100m")])
+    assert word(report) == "Not evaluated"
+
+
+def test_a_higher_maximum_of_a_broken_autoscaler_says_what_is_broken(planned):
+    raised = scaled_object(rabbit(value="5"))
+    raised["spec"]["maxReplicaCount"] = 8
+    answer = str(answer_of(planned([scaled_object(rabbit(value="5"))], [raised])))
+    assert "A broken trigger keeps KEDA from scaling" in answer
+    assert "try it under more load" not in answer
 
 
 def test_a_near_miss_of_a_scaler_is_an_error(planned):
@@ -105,6 +149,14 @@ def test_a_near_miss_of_a_scaler_is_an_error(planned):
 def test_an_empty_token_stays_empty_in_a_snapshot_since_keda_accepts_it():
     kept = redact(scaled_object({"type": "influxdb", "metadata": {"authToken": ""}}))
     assert kept["spec"]["triggers"][0]["metadata"] == {"authToken": ""}
+
+
+def test_an_anonymous_snapshot_keeps_healthy_triggers_healthy():
+    triggers = CPU, OLD_CPU, IN_SECRET, rabbit(host="https://me:hush@broker", mode="MessageRate", value="5")
+    kept = Anonymizer().object(redact(deepcopy(scaled_object(*triggers))))
+    for trigger in msgspec.convert(kept["spec"]["triggers"], list[ScaleTrigger]):
+        assert not refusal_of(trigger, [17])
+        assert not lacks_address(trigger)
 
 
 def test_an_anonymous_snapshot_shows_what_an_upgrade_breaks_but_no_token(planned):

@@ -50,7 +50,7 @@ def test_an_autoscaler_that_is_left_out_gets_a_remedy_that_can_work(write):
     queue = {"type": "azure-queue", "metadata": {"queueName": "files"}}
     job = scaled_object("convert", queue, jobTargetRef={"template": template}) | {"kind": "ScaledJob"}
     broken = put(
-        scaled_object("web", {"type": "cpu", "metadata": {"value": "60"}}), ("metadata", "namespace"), "default"
+        scaled_object("web", {"type": "redis", "metadata": {"listLength": "5"}}), ("metadata", "namespace"), "default"
     )
     del job["spec"]["scaleTargetRef"]
     inputs, results, _ = write([job, workload(), broken], [], [])

@@ -7,7 +7,12 @@ from collections.abc import Iterator
 from typing import TYPE_CHECKING
 
 from stowplan_autoscaling.loading.changed_fields import workload_of
-from stowplan_autoscaling.loading.workloads.keda_triggers import BrokenTrigger, with_broken_triggers
+from stowplan_autoscaling.loading.workloads.keda_triggers import (
+    BrokenTrigger,
+    addressed_scalers,
+    broken_triggers,
+    keda_releases,
+)
 from stowplan_autoscaling.results.report import Finding
 from stowplan_autoscaling.results.review import StaticFinding
 
@@ -19,8 +24,9 @@ if TYPE_CHECKING:
 
 def newly_broken_triggers(before: LoadedSimulation, after: LoadedSimulation) -> Iterator[StaticFinding]:
     """Yield a finding for each workload that has more broken triggers of some type with the change."""
-    old = _broken(before)
-    for (workload, scaler), triggers in _broken(after).items():
+    addressed = addressed_scalers(before.written)
+    old = _broken(before, addressed)
+    for (workload, scaler), triggers in _broken(after, addressed).items():
         # Positions and the object's name may change, and mending one fault may reveal another.
         earlier = {trigger.refusal for _, trigger in old[workload, scaler]}
         if len(triggers) > len(old[workload, scaler]):
@@ -29,9 +35,12 @@ def newly_broken_triggers(before: LoadedSimulation, after: LoadedSimulation) -> 
             yield stated_check(after.candidate, "reference", workload, clauses, Finding(fix=trigger.refusal.fix))
 
 
-def _broken(loaded: LoadedSimulation) -> defaultdict[tuple[str, str], list[tuple[str, BrokenTrigger]]]:
+def _broken(
+    loaded: LoadedSimulation, addressed: set[tuple[str, str]]
+) -> defaultdict[tuple[str, str], list[tuple[str, BrokenTrigger]]]:
     """Return each broken trigger with the name of its object, by workload and type."""
-    found = defaultdict(list)
-    for manifest, trigger in with_broken_triggers(loaded.written):
-        found[workload_of(manifest), trigger.scaler].append((manifest.described, trigger))
+    found, releases = defaultdict(list), keda_releases(loaded.written)
+    for manifest in loaded.written:
+        for trigger in broken_triggers(manifest, releases, addressed):
+            found[workload_of(manifest), trigger.scaler].append((manifest.described, trigger))
     return found

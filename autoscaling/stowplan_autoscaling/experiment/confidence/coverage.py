@@ -13,15 +13,16 @@ from stowplan_autoscaling.diff.headroom import without_unused_headroom
 from stowplan_autoscaling.diff.memory_metrics import off_memory
 from stowplan_autoscaling.diff.unread_kinds import unread_gaps
 from stowplan_autoscaling.experiment.amounts import percent
-from stowplan_autoscaling.inputs.frozen import OF_SCHEDULERS
-from stowplan_autoscaling.loading.changed_fields import is_running, workload_of
-from stowplan_autoscaling.loading.workloads.keda_triggers import with_broken_triggers
+from stowplan_autoscaling.inputs.frozen import AUTOSCALER, OF_SCHEDULERS
+from stowplan_autoscaling.loading.changed_fields import is_running
+from stowplan_autoscaling.loading.typed import OWN_READERS
+from stowplan_autoscaling.loading.workloads.keda_triggers import has_resource_hpa, stopped_workloads
 from stowplan_autoscaling.results.backtest import Backtest, BacktestFigure
 from stowplan_autoscaling.results.coverage import ChangeCoverage, Coverage, GapReport, LoadCoverage
 from stowplan_autoscaling.spec.errors import some_of
 from stowplan_autoscaling.spec.gap_codes import usual_check
 from stowplan_autoscaling.spec.gaps import new_gap
-from stowplan_autoscaling.spec.recording import Gap, RecordingSpec
+from stowplan_autoscaling.spec.recording import BearsOn, Gap, RecordingSpec
 from stowplan_autoscaling.text.terms import field_advice
 
 from .misfits import Runs, could_change_verdict, missed_peaks
@@ -86,7 +87,7 @@ def coverage_of(
             *startup_taint_gaps(plan.first, loaded),
             *(of_runs or {}).get(name, ()),
             *_poor_backlogs(change, backtest, plan.first),
-            *_frozen(change, plan.first, loaded),
+            *_frozen(change, changes[name], plan.first, loaded),
             *_evicted_from_other_schedulers(plan.first, loaded, before, after),
             *_unknown_load(loaded),
             *_unknown_usage(change, loaded, plan.peak.judged_jobs.get(name, ())),
@@ -210,12 +211,18 @@ def unreplayed(recording: RecordingSpec) -> Iterator[Gap]:
         )
 
 
-def _frozen(change: Changes, before: LoadedSimulation, after: LoadedSimulation) -> Iterator[Gap]:
-    # With a broken trigger, fixed replicas are what the real cluster has, so a change that mends it can be judged.
-    stopped = {workload_of(autoscaler) for autoscaler, _ in with_broken_triggers(before.written)}
+def _frozen(change: Changes, whole: Changes, before: LoadedSimulation, after: LoadedSimulation) -> Iterator[Gap]:
+    # With a broken trigger, fixed replicas are what the real cluster has, so most changes can be judged.
+    stopped = stopped_workloads(before.written)
     old, new = (side.frozen.workloads if side.frozen else () for side in (before, after))
     frozen = {entry.workload: entry for entry in old if entry.workload not in stopped}
     frozen |= {entry.workload: entry for entry in new}
+    edited = {name for record in whole.records if record.target.kind in OWN_READERS for name in record.workloads}
+    for name in sorted(stopped.intersection(stopped_workloads(after.written), whole.workloads, frozen)):
+        if frozen[name].reason == AUTOSCALER:
+            entry = frozen.pop(name)
+            bears_on: BearsOn = "Any" if name in edited or has_resource_hpa(name, after.written) else "Nothing"
+            yield new_gap("trigger-broken", entry.cause, remedy=entry.remedy, workloads=[name], bears_on=bears_on)
     # The list of checks has the pods of other schedulers.
     if found := [
         frozen[name] for name in change.workloads if name in frozen and frozen[name].reason not in OF_SCHEDULERS

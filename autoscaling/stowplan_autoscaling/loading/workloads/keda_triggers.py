@@ -7,8 +7,10 @@ from typing import Final, NamedTuple
 
 from stowplan_autoscaling.inputs.errors import shown
 from stowplan_autoscaling.inputs.image_tags import release_of_image
-from stowplan_autoscaling.keda.refusals import NEWEST_RELEASE, Refusal, refusal_of
+from stowplan_autoscaling.keda.objects import ScaleTrigger
+from stowplan_autoscaling.keda.refusals import NEWEST_RELEASE, NO_ADDRESS, Refusal, lacks_address, refusal_of
 from stowplan_autoscaling.keda.triggers import is_unknown_scaler
+from stowplan_autoscaling.loading.changed_fields import workload_of
 from stowplan_autoscaling.loading.manifests import Manifest
 from stowplan_autoscaling.loading.owners import at, entries, image_names, template_of
 
@@ -39,32 +41,65 @@ def keda_releases(objects: Iterable[Manifest]) -> set[int]:
     return minors
 
 
-def broken_triggers(manifest: Manifest, releases: Collection[int]) -> Iterator[BrokenTrigger]:
-    """Yield the triggers of a ScaledObject or a ScaledJob that these releases refuse. Other kinds have none."""
+def _triggers(manifest: Manifest) -> Iterator[ScaleTrigger]:
+    """Yield the triggers of a ScaledObject or a ScaledJob, valid or not. Other kinds have none."""
     if manifest.kind not in {"ScaledObject", "ScaledJob"}:
         return
-    for position, trigger in enumerate(entries(at(manifest.value, "spec"), "triggers")):
-        scaler = str(trigger.get("type"))
-        metadata = {key: str(text).strip() for key, text in at(trigger, "metadata").items() if text is not None}
-        if refusal := refusal_of(scaler, metadata, releases):
-            yield BrokenTrigger(position, scaler, refusal)
+    for trigger in entries(at(manifest.value, "spec"), "triggers"):
+        yield ScaleTrigger(
+            type=str(trigger.get("type") or ""),
+            metadata={key: str(text).strip() for key, text in at(trigger, "metadata").items() if text is not None},
+            metric_type=str(trigger.get("metricType") or ""),
+            authentication_ref=at(trigger, "authenticationRef"),
+        )
+
+
+def _has_hidden_value(trigger: ScaleTrigger) -> bool:
+    """Return whether a setting is a placeholder such as ${MODE}, or was redacted, as older snapshots did to `type`."""
+    settings = trigger.metric_type, *(trigger.metadata.get(key, "") for key in ("type", "mode", "value"))
+    return any("${" in text or text == "redacted" for text in settings)
+
+
+def addressed_scalers(objects: Iterable[Manifest]) -> set[tuple[str, str]]:
+    """Return the workload and the type of each trigger that does not lack its address."""
+    triggers = ((manifest, trigger) for manifest in objects for trigger in _triggers(manifest))
+    return {(workload_of(manifest), trigger.type) for manifest, trigger in triggers if not lacks_address(trigger)}
+
+
+def broken_triggers(
+    manifest: Manifest, releases: Collection[int], addressed: Collection[tuple[str, str]] = ()
+) -> Iterator[BrokenTrigger]:
+    """Yield the triggers that these releases refuse. Only the `addressed` workloads and types need an address."""
+    for position, trigger in enumerate(_triggers(manifest)):
+        refusal = refusal_of(trigger, releases)
+        if not refusal and lacks_address(trigger) and (workload_of(manifest), trigger.type) in addressed:
+            refusal = NO_ADDRESS
+        if refusal and not (refusal.field and _has_hidden_value(trigger)):
+            yield BrokenTrigger(position, trigger.type, refusal)
 
 
 def trigger_problem(autoscaler: Manifest, releases: Collection[int]) -> tuple[str, str] | None:
     """Return why a trigger freezes an autoscaler's workload, and what the user can do about it."""
     if broken := next(broken_triggers(autoscaler, releases), None):
         return broken.reason, f"in the trigger of {autoscaler.described}, {broken.refusal.fix}"
-    for trigger in entries(at(autoscaler.value, "spec"), "triggers"):
-        if is_unknown_scaler(str(trigger.get("type") or "")):
-            problem = f"{shown(trigger['type'])} is no scaler of KEDA 2.{NEWEST_RELEASE}"
+    for trigger in _triggers(autoscaler):
+        if is_unknown_scaler(trigger.type):
+            problem = f"{shown(trigger.type)} is no scaler of KEDA 2.{NEWEST_RELEASE}"
             return problem, "check the trigger's type, and try this autoscaler on a test cluster"
     return None
 
 
-def with_broken_triggers(objects: Sequence[Manifest]) -> Iterator[tuple[Manifest, BrokenTrigger]]:
-    """Yield each autoscaler with each trigger that the KEDA among the objects refuses."""
+def stopped_workloads(objects: Sequence[Manifest]) -> set[str]:
+    """Return the workloads with a trigger that the KEDA among the objects refuses."""
     releases = keda_releases(objects)
-    return ((manifest, trigger) for manifest in objects for trigger in broken_triggers(manifest, releases))
+    return {workload_of(manifest) for manifest in objects if any(broken_triggers(manifest, releases))}
+
+
+def has_resource_hpa(workload: str, objects: Sequence[Manifest]) -> bool:
+    """Return whether an HPA scales a workload on CPU or memory, which goes on after its ScaledObject breaks."""
+    hpas = (hpa for hpa in objects if hpa.kind == "HorizontalPodAutoscaler" and workload_of(hpa) == workload)
+    metrics = (metric for hpa in hpas for metric in entries(at(hpa.value, "spec"), "metrics"))
+    return any(metric.get("type") in {"Resource", "ContainerResource"} for metric in metrics)
 
 
 def outdated_triggers(objects: Sequence[Manifest]) -> Iterator[str]:
