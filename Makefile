@@ -35,13 +35,16 @@ help: ## this list
 
 # Python compiles a module at its first import and keeps the result, so pip need not compile the many that nothing imports.
 unexport PYTHONDONTWRITEBYTECODE
-INSTALL := $(BIN)/python -m pip --quiet --disable-pip-version-check install --no-compile
-ANNOUNCE := tests/announce.sh
+INSTALL := $(BIN)/python -m pip --quiet --disable-pip-version-check install --no-compile --no-user
+ANNOUNCE := bash tests/announce.sh
 # Prints the dependencies of pyproject.toml with their lower bounds, such as click==8.2.
 LOWER_BOUNDS := sed -n '/^dependencies = /,/^]/s/^ *"\([^>]*\)>=\([^,"]*\).*/\1==\2/p' pyproject.toml
 
+# An environment stops working when its folder is moved, so this stamp's name depends on the path.
+CREATED := $(VENV)/.created-$(shell pwd -P | cksum | cut -d ' ' -f 1)
+
 # A new set of pins means a new environment. Its pip is pinned too: that of Python 3.11 is twice as slow, and takes no hashes from constraints.
-$(VENV)/.pip: constraints.txt
+$(CREATED): constraints.txt
 	@python=; \
 	for name in $(or $(PYTHON),python3.14 python3.13 python3.12 python3.11 python3 python); do \
 	  if "$$name" -c 'import sys, venv, ensurepip; sys.exit(sys.version_info < (3, 11))' >/dev/null 2>&1; then python=$$name; break; fi; \
@@ -51,11 +54,12 @@ $(VENV)/.pip: constraints.txt
 	fi; \
 	$(ANNOUNCE) "setting up $(VENV) with $$("$$python" --version)" "$$python" -m venv --clear $(VENV)
 	@sed -n '/^pip==/,/[^\\]$$/p' constraints.txt >$(VENV)/pip.txt
-	@$(ANNOUNCE) "installing pip" $(INSTALL) --require-hashes --no-deps -r $(VENV)/pip.txt
+	@$(ANNOUNCE) "installing pip" $(INSTALL) --require-hashes --no-deps -r $(VENV)/pip.txt || \
+	  { echo "make: pip could not install its pinned version; check that its package index can be reached (pip config list)" >&2; exit 1; }
 	@touch $@
 
 # What the command needs, checked by hash, and Stowplan itself, editable: only its metadata and entry points are installed.
-$(VENV)/.command: $(VENV)/.pip pyproject.toml scheduler/stowplan_scheduler/__init__.py
+$(VENV)/.command: $(CREATED) pyproject.toml scheduler/stowplan_scheduler/__init__.py
 	@$(ANNOUNCE) "installing the command's dependencies" \
 	  $(INSTALL) --require-hashes -c constraints.txt hatchling editables $$($(LOWER_BOUNDS) | cut -d = -f 1)
 	@$(ANNOUNCE) "installing stowplan" $(INSTALL) --no-deps --no-build-isolation -e .
