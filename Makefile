@@ -15,8 +15,8 @@ PYTHON ?=
 DEMO ?= plan --example --results build/demo
 # Further arguments of pytest, such as PYTEST_ARGS="tests/scheduler -x".
 PYTEST_ARGS ?=
-# Which cases `make test` runs: first, or all.
-CASES ?= first
+# Which cases `make test` runs: first, or all. Whoever names tests gets all of their cases.
+CASES ?= $(if $(PYTEST_ARGS),all,first)
 # Further arguments of the benchmark, conformance and differential drivers.
 ARGS ?=
 # Further arguments of the benchmark of the virtual cluster, such as CLUSTER_ARGS="--nodes 200 --no-memory".
@@ -113,6 +113,7 @@ QUICK := not (slow or rig or oracle or exhaustive)
 .PHONY: test
 test: bytecode ## a quick check: the first case of each short test (CASES=all runs all), and every command from end to end
 	@$(PYTEST) -m "smoke or $(QUICK)" --cases $(CASES) $(PYTEST_ARGS)
+	@[ $(CASES) = all ] || echo "That was the quick check. To run every case, use: make test CASES=all"
 
 .PHONY: durations
 durations: bytecode ## time the quick tests on a quiet machine, and rewrite tests/durations.json, from which `make test` chooses

@@ -32,7 +32,7 @@ def deselect_others(config, items):
 
 
 class DurationsWriter:
-    """A plugin that times the tests of one process, and writes the durations of the longer ones.
+    """A plugin that times the tests of one process, and writes the durations of the longer ones if all pass.
 
     A test's duration includes each shared fixture that it uses. Otherwise leaving out the first test of a file would
     only pass that fixture's time to the second.
@@ -59,6 +59,8 @@ class DurationsWriter:
             fixtures = sum(self._fixtures.get(name, 0) for name in item.fixturenames)
             self._durations[item.nodeid] = time.monotonic() - started + fixtures
 
-    def pytest_sessionfinish(self):
+    def pytest_sessionfinish(self, exitstatus):
+        if exitstatus != pytest.ExitCode.OK:
+            return
         longer = {test: round(took, 2) for test, took in self._durations.items() if took > LONGEST}
         DURATIONS.write_text(json.dumps(longer, indent=0, sort_keys=True) + "\n", encoding="utf-8")

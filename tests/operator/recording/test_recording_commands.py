@@ -55,7 +55,7 @@ def text_of(path):
 @pytest.mark.parametrize(
     "command", [("plan", "-f", "change.json"), ("tune", "--trials", "0"), ("drill", "node")], ids=lambda each: each[0]
 )
-@pytest.mark.smoke("snapshot")
+@pytest.mark.every_case
 def test_a_recording_gives_the_answer_of_the_live_sources_without_a_network(live, day, command, monkeypatch):
     expected = invoke(*command, *live, *QUICK, "-o", "json", "--results", "live").stdout
     monkeypatch.setattr(socket, "getaddrinfo", lambda *_: pytest.fail("a connection was opened"))
@@ -63,6 +63,7 @@ def test_a_recording_gives_the_answer_of_the_live_sources_without_a_network(live
     assert "checkout" in expected
 
 
+@pytest.mark.smoke("snapshot")
 def test_a_recording_says_how_much_it_holds_and_what_it_lacks(live):
     said = invoke("snapshot", *live, "--history", "3h", "--lookback", "6h", "short.stowplan").stderr
     assert re.search(r"wrote .* and the 3\dm\w* before", said)
