@@ -1,6 +1,6 @@
 """The kopf handlers: one for each custom resource.
 
-A handler only queues its object. `Term` (term.py) empties the queue and reconciles all objects together, because they
+A handler only queues its object. `Term` (term.py) empties the queue and looks at all objects together, because they
 depend on each other: profiles share workers, a Simulation gates a profile, and a NodePool adds nodes for its pods.
 """
 
