@@ -3,6 +3,7 @@
 import pytest
 
 from stowplan_autoscaling.drills.upgrade_time import with_unread_hooks
+from stowplan_autoscaling.edits.edit import ObjectEdit
 from stowplan_autoscaling.inputs.errors import InputError
 from stowplan_autoscaling.inputs.leaves import changed_leaves
 from stowplan_autoscaling.loading.admission.applying import applied
@@ -10,6 +11,7 @@ from stowplan_autoscaling.loading.load import load_simulation
 from stowplan_autoscaling.loading.owners import template_of
 from stowplan_autoscaling.loading.schema.showing import shown_value
 from stowplan_autoscaling.results.report import NodeShare
+from stowplan_operator.planning.proposal.mistakes import refuse_mistakes
 from stowplan_operator.snapshot.anonymizer import Anonymizer
 from stowplan_operator.snapshot.redaction import redact
 from support.drill_clusters import Cluster
@@ -201,21 +203,25 @@ def test_other_hooks_are_not_read(tmp_path, hook, is_unread):
     assert bool(with_unread_hooks(loaded, [node])) == is_unread
 
 
-def load_with_sleep(folder, hook, seconds, **spec):
+def web_with_sleep(hook, seconds, **spec):
     pod = template("web", **spec)
     pod["spec"]["containers"][0]["lifecycle"] = {hook: {"sleep": {"seconds": seconds}}}
     web = stored("Deployment", "web", {"selector": {"matchLabels": {"app": "web"}}, "template": pod})
-    return load_simulation(Cluster().write(folder, workloads={"objects": [web | {"metadata": {"name": "web"}}]}))
+    return web | {"metadata": {"name": "web"}}
 
 
-@pytest.mark.parametrize(("hook", "seconds"), [("preStop", "5s"), ("preStop", -1), ("preStop", 31), ("postStart", 31)])
-def test_a_sleep_in_a_manifest_is_a_number_within_the_grace_period(tmp_path, hook, seconds):
+@pytest.mark.parametrize(("hook", "seconds"), [("preStop", 31), ("preStop", "5s"), ("preStop", -1), ("postStart", 31)])
+def test_a_proposed_sleep_is_within_the_grace_period_but_a_stored_simulation_opens(tmp_path, hook, seconds):
+    web = web_with_sleep(hook, seconds)
     with pytest.raises(InputError, match=rf"{hook}\.sleep\.seconds.*terminationGracePeriodSeconds \(30\)"):
-        load_with_sleep(tmp_path, hook, seconds)
+        refuse_mistakes(ObjectEdit("web.yaml", None, web))
+    assert load_simulation(Cluster().write(tmp_path, workloads={"objects": [web]})).of("Deployment")
 
 
-def test_a_sleep_may_take_the_whole_grace_period(tmp_path):
-    assert load_with_sleep(tmp_path, "preStop", 60, terminationGracePeriodSeconds=60).of("Deployment")
+def test_a_sleep_may_take_the_whole_grace_period_which_a_patch_does_not_show():
+    whole, patch = web_with_sleep("preStop", 60, terminationGracePeriodSeconds=60), web_with_sleep("preStop", 60)
+    del patch["spec"]["selector"]
+    assert [refuse_mistakes(ObjectEdit("web.yaml", None, new)) for new in (whole, patch)] == [None, None]
 
 
 def test_the_seconds_of_a_sleep_are_shown():

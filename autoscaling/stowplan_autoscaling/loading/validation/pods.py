@@ -1,7 +1,6 @@
 """What an API server would refuse of a pod's specification as it stands in YAML: names and probes of its containers.
 
-Follows pkg/apis/core/validation of Kubernetes v1.37.2 (validateContainers, validateProbe, validateSleepAction,
-ValidateVolumes).
+Follows pkg/apis/core/validation of Kubernetes v1.37.2 (validateContainers, validateProbe, ValidateVolumes).
 """
 
 from __future__ import annotations
@@ -9,9 +8,7 @@ from __future__ import annotations
 from collections.abc import Iterator, Mapping
 from typing import Any, Final
 
-from stowplan_autoscaling.cluster.kubelet.termination import DEFAULT_GRACE
 from stowplan_autoscaling.inputs.errors import FieldError, shown
-from stowplan_autoscaling.loading.owners import at
 from stowplan_scheduler.names import is_dns_label
 
 _CONTAINERS: Final = ("containers", "initContainers", "ephemeralContainers")
@@ -26,16 +23,10 @@ _TIMES: Final = ("initialDelaySeconds", "periodSeconds", "timeoutSeconds", "succ
 def check_pod(spec: Mapping[str, Any], field: str) -> None:
     """`field`: the path of the specification. Raises FieldError."""
     names: set[str] = set()
-    grace = spec.get("terminationGracePeriodSeconds", DEFAULT_GRACE)
     for path, container in _entries(spec, field, *_CONTAINERS):
         _check_name(container, path, names)
         for probe in _PROBES:
             _check_probe(container.get(probe), f"{path}.{probe}", is_once=probe in _ONCE)
-        for hook in ("postStart", "preStop"):
-            sleep = at(container, "lifecycle", hook, "sleep").get("seconds")
-            if sleep is not None and (type(sleep) is not int or not 0 <= sleep <= grace):
-                message = f"must be an integer from 0 to terminationGracePeriodSeconds ({grace}), got {shown(sleep)}"
-                raise FieldError(f"{path}.lifecycle.{hook}.sleep.seconds", message)
     volumes: set[str] = set()
     for path, volume in _entries(spec, field, "volumes"):
         _check_name(volume, path, volumes)

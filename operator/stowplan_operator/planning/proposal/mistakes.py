@@ -5,6 +5,7 @@ from __future__ import annotations
 import re
 from collections.abc import Iterator
 from copy import deepcopy
+from itertools import product
 from typing import Final
 
 from stowplan_autoscaling.edits.edit import ObjectEdit
@@ -19,6 +20,7 @@ from stowplan_autoscaling.loading.validation.api_names import refused_names
 from stowplan_autoscaling.loading.validation.api_rules import API_RULES
 
 _INDEX: Final = re.compile(r"\[\d+\]")
+_DEFAULT_GRACE: Final = 30
 _KEDA_1: Final = "keda.k8s.io/v1alpha1"
 
 
@@ -54,6 +56,10 @@ def _mistakes(manifest: Object, row: ObjectKind | None) -> Iterator[FieldError]:
     else:
         yield from unknown_fields(row.kind, manifest)
         yield from _keys_without_selector(manifest.get("spec"), "spec")
+        sleeps = list(_refused_sleeps(manifest.get("spec"), "spec"))
+        # A manifest that cannot be read is a patch, whose base may have a longer grace period.
+        if sleeps and _refusal(manifest) is None:
+            yield from sleeps
     # These values are redacted before the loader could see their type.
     for leaf in changed_leaves(None, manifest):
         is_text = leaf.keys[-2:] == ("env", "value") or leaf.keys[-3:-1] == ("metadata", "annotations")
@@ -72,6 +78,25 @@ def _keys_without_selector(value: object, path: str) -> Iterator[FieldError]:
             if name in ("matchLabelKeys", "mismatchLabelKeys") and field and value.get("labelSelector") is None:
                 yield FieldError(f"{path}.{name}", "needs a labelSelector beside it, or the API server refuses it")
             yield from _keys_without_selector(field, f"{path}.{name}")
+
+
+def _refused_sleeps(spec: object, path: str) -> Iterator[FieldError]:
+    """Yield the sleep actions of a pod or a pod template that are no seconds within its grace period."""
+    for template in ("jobTemplate", "template"):
+        if (inner := dig(spec, template, "spec")) is not None:
+            yield from _refused_sleeps(inner, f"{path}.{template}.spec")
+    grace = dig(spec, "terminationGracePeriodSeconds")
+    if grace is None:
+        grace = _DEFAULT_GRACE
+    for group in ("containers", "initContainers"):
+        containers = dig(spec, group)
+        if not isinstance(containers, list) or not isinstance(grace, int):
+            continue
+        for (index, container), hook in product(enumerate(containers), ("postStart", "preStop")):
+            sleep = dig(container, "lifecycle", hook, "sleep", "seconds")
+            if sleep is not None and not (isinstance(sleep, int) and 0 <= sleep <= grace):
+                message = f"must be an integer from 0 to terminationGracePeriodSeconds ({grace}), got {shown(sleep)}"
+                yield FieldError(f"{path}.{group}[{index}].lifecycle.{hook}.sleep.seconds", message)
 
 
 def _refusal(manifest: Object) -> FieldError | None:
