@@ -24,7 +24,6 @@ def terminal(tmp_path_factory):
 
 @pytest.mark.slow
 class TestAnswers:
-    @pytest.mark.smoke("plan")
     def test_the_demo_recommends_a_large_saving_and_shows_its_three_parts(self, terminal):
         result = terminal.run("plan --example")
         assert "generated recording" in result.stderr

@@ -7,8 +7,8 @@ from pathlib import Path
 import pytest
 
 DURATIONS = Path(__file__).parent.parent / "durations.json"
-LONGEST = 0.3
-"""A test that took more seconds is left to `make test CASES=all`. That is about a second on a 2 GHz core."""
+LONGEST = 0.15
+"""A test that took more seconds is left to `make test CASES=all`. Such tests are few, but take most of the time."""
 
 
 def quick_check(items, durations):

@@ -47,6 +47,7 @@ def with_status(cluster, **minimums):
 
 
 @pytest.mark.slow
+@pytest.mark.smoke("plan")
 def test_a_safe_move_buys_a_cheaper_type_and_names_its_files():
     text = answer(node_group("aws").deployment("web", 3, "2500m"))
     assert text.startswith("No harm found. Saves")
