@@ -16,7 +16,6 @@ from stowplan_autoscaling.experiment.amounts import percent
 from stowplan_autoscaling.inputs.frozen import AUTOSCALER, OF_SCHEDULERS
 from stowplan_autoscaling.loading.changed_fields import is_running
 from stowplan_autoscaling.loading.typed import OWN_READERS
-from stowplan_autoscaling.loading.workloads.keda_triggers import has_resource_hpa, stopped_workloads
 from stowplan_autoscaling.results.backtest import Backtest, BacktestFigure
 from stowplan_autoscaling.results.coverage import ChangeCoverage, Coverage, GapReport, LoadCoverage
 from stowplan_autoscaling.spec.errors import some_of
@@ -212,6 +211,9 @@ def unreplayed(recording: RecordingSpec) -> Iterator[Gap]:
 
 
 def _frozen(change: Changes, whole: Changes, before: LoadedSimulation, after: LoadedSimulation) -> Iterator[Gap]:
+    # This imports KEDA's model, which a review that ends at the diff does not need.
+    from stowplan_autoscaling.loading.workloads.keda_triggers import has_resource_hpa, stopped_workloads
+
     # With a broken trigger, fixed replicas are what the real cluster has, so most changes can be judged.
     stopped = stopped_workloads(before.written)
     old, new = (side.frozen.workloads if side.frozen else () for side in (before, after))
