@@ -161,12 +161,12 @@ DRAINS: Final = {
     ),
     "node-not-ready": Cause(
         "{objects} {many:is|are} NotReady, which uses up the disruption budget{detail: of %}",
-        "repair or delete each such node, or raise the budget",
+        "repair each such node before the upgrade",
     ),
     "pool-limit": Cause("a replacement node would exceed the {bound}", RAISE_LIMIT),
     "no-replacement": Cause("no node can be launched that fits the pods{detail: of %}"),
     "slow-stop": Cause(
         "pods take that long to stop, and their terminationGracePeriodSeconds allows it",
-        "shorten their preStop sleep or their shutdown",
+        "shorten their shutdown, including any preStop sleep",
     ),
 }
