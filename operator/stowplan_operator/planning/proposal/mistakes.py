@@ -18,9 +18,9 @@ from stowplan_autoscaling.loading.typed import TYPES, typed_object
 from stowplan_autoscaling.loading.validation.api_fields import unknown_fields
 from stowplan_autoscaling.loading.validation.api_names import refused_names
 from stowplan_autoscaling.loading.validation.api_rules import API_RULES
+from stowplan_scheduler.defaulting import DEFAULT_GRACE_PERIOD_SECONDS
 
 _INDEX: Final = re.compile(r"\[\d+\]")
-_DEFAULT_GRACE: Final = 30
 _KEDA_1: Final = "keda.k8s.io/v1alpha1"
 
 
@@ -87,7 +87,7 @@ def _refused_sleeps(spec: object, path: str) -> Iterator[FieldError]:
             yield from _refused_sleeps(inner, f"{path}.{template}.spec")
     grace = dig(spec, "terminationGracePeriodSeconds")
     if grace is None:
-        grace = _DEFAULT_GRACE
+        grace = DEFAULT_GRACE_PERIOD_SECONDS
     for group in ("containers", "initContainers"):
         containers = dig(spec, group)
         if not isinstance(containers, list) or not isinstance(grace, int):
