@@ -233,7 +233,7 @@ class NodeUpgrade:
             )
             if spec.max_surge is None and OPENSHIFT_NODE in pool[0].metadata.labels:
                 surge, unavailable = 0, max(unavailable, 1)
-            self.sequences.add(service.upgrades.sequence if surge else "a node is drained, and then starts anew")
+            self.sequences.add(service.upgrades.sequence if surge else "a node is drained and then restarted")
             for batch in _grouped(pool, _zone_of) if service.upgrades.is_by_zone else [pool]:
                 yield from self._roll_batch(batch, service, surge, unavailable)
         self._is_rolling = False
