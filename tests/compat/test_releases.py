@@ -440,6 +440,31 @@ def test_a_stored_wait_opens_whole_and_gives_the_same_status():
     assert candidate["wait"] == last_result["candidates"][0]["wait"]
 
 
+def test_stored_incidents_open_whole():
+    with tarfile.open(HERE / "0.16.0.tar.gz") as archive:
+        text = archive.extractfile("incidents-0.16/comparison.json").read()
+    opened = json.loads(msgspec.json.encode(read_comparison(text)))
+    assert opened["incidents"]
+    assert opened["backtest"]["missedIncidents"]
+    assert_keeps(opened, json.loads(text))
+
+
+def test_the_stored_side_effects_of_a_drill_open_whole():
+    with tarfile.open(HERE / "0.16.0.tar.gz") as archive:
+        text = archive.extractfile("drill-0.16/drills.json").read()
+    opened = json.loads(msgspec.json.encode(msgspec.json.decode(text, type=DrillReport)))
+    assert opened["sideEffects"]
+    assert_keeps(opened, json.loads(text))
+
+
+def test_a_stored_undo_lists_what_it_spared(tmp_path):
+    with tarfile.open(HERE / "0.16.0.tar.gz") as archive:
+        archive.extractall(tmp_path, filter="data")
+    question = ("--snapshot", tmp_path / "undo-0.16/after.json", "--patch", tmp_path / "undo-0.16/undo-manifests")
+    options = ("--no-prometheus", "--results", tmp_path / "again", "--seeds", "1", "-j1", "--no-report")
+    assert "which were 6 before the change" in " ".join(stowplan("plan", *question, *options).split())
+
+
 def test_a_stored_drill_opens(tmp_path):
     with tarfile.open(HERE / "0.2.0.tar.gz") as archive:
         archive.extractall(tmp_path, filter="data")
