@@ -1,4 +1,4 @@
-# Installs Stowplan and your profiles, pools and simulations. Set both repoURLs and the image. See docs/argo-cd.md.
+# Installs Stowplan and your profiles, pools and simulations. Set both repoURLs, COMMIT and the image. See docs/argo-cd.md.
 apiVersion: argoproj.io/v1alpha1
 kind: Application
 metadata:
@@ -11,7 +11,8 @@ spec:
     namespace: stowplan-system
   sources:
   - repoURL: https://git.example.com/stowplan.git
-    targetRevision: main
+    # The commit that you built the image from. On a branch, a version bump would ask for an image that nobody has built.
+    targetRevision: COMMIT
     path: deploy/helm/stowplan
     helm:
       valuesObject:

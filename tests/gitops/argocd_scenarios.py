@@ -58,7 +58,8 @@ def test_a_good_commit_becomes_healthy_in_one_sync(world):
     (application,) = read(DEPLOY / "argocd" / "application.yaml")
     chart, directory = application["spec"]["sources"]
     chart["repoURL"], directory["repoURL"] = world.source.url, world.config.url
-    # The manual tells its reader to set these values and the URLs, and nothing else.
+    chart["targetRevision"] = world.source.head()
+    # The manual tells its reader to set these values, the URLs and the commit, and nothing else.
     chart["helm"]["valuesObject"] |= {"image": {"repository": "stowplan"}, "simulations": {"live": {"enabled": True}}}
     world.cluster.kubectl("apply", "--filename=-", stdin=yaml.safe_dump(application))
     status = synced(world, "Healthy")

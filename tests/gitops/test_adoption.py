@@ -5,6 +5,7 @@ import re
 import shlex
 
 import pytest
+import yaml
 
 from gitops.helm import CHART, REPOSITORY, helm
 from integration.kube_api import sure
@@ -50,6 +51,19 @@ def commands_of(heading):
 
 def follow(cluster, heading):
     return "".join(cluster.kubectl(*command) for command in commands_of(heading))
+
+
+def documented_profile(*left_out):
+    """Return the page's manifest without some fields of its spec."""
+    (text,) = re.findall(r"```yaml\n(.*?)```", (REPOSITORY / "docs/adopt.md").read_text(), re.DOTALL)
+    profile = yaml.safe_load(text)
+    for field in left_out:
+        del profile["spec"][field]
+    return profile
+
+
+def apply(cluster, manifest):
+    cluster.kubectl("apply", "-f", "-", stdin=json.dumps(manifest))
 
 
 def admitted(cluster, metadata=None, **spec):
@@ -123,17 +137,24 @@ def test_the_example_profile_keeps_replicas_apart(cluster):
         cluster.kubectl("delete", "nodes", *zones)
 
 
+def test_the_manifest_of_the_page_has_the_rules_of_the_example():
+    example = yaml.safe_load((REPOSITORY / "examples/profiles/pack.yaml").read_text())
+    assert documented_profile("workers", "rollout") == example
+
+
 def test_a_shadow_reports_on_the_pods_of_kube_scheduler_and_then_takes_over(cluster):
-    shadow, read, activate = commands_of("Try it in Shadow mode")
-    cluster.kubectl(*shadow)
+    _, wait = commands_of("Start the profile")
+    (read,) = commands_of("Try it in Shadow mode")
+    apply(cluster, documented_profile("workers"))
     try:
         cluster.until(lambda: cluster.status("pack")["running"]["mode"] == "Shadow", "the worker is a shadow")
+        cluster.kubectl(*wait)
         wait_routed(cluster, DEFAULT)
         deploy(cluster, "watched")
         cluster.until(lambda: cluster.status("pack").get("shadow", {}).get("placed"), "a placement is compared")
         assert "Same or equally good node" in cluster.kubectl(*read)
     finally:
-        cluster.kubectl(*activate)
+        apply(cluster, documented_profile("workers", "rollout"))
         cluster.kubectl("delete", "-n", "shop", "deployment/watched", "--ignore-not-found")
     wait_routed(cluster, "pack")
 
@@ -179,7 +200,9 @@ def test_a_stopping_operator_ends_the_routing_to_its_child_workers(cluster):
 
 def test_deployed_workers_outlive_the_operator_and_the_way_out_needs_neither(cluster):
     cluster.profiles.delete("pack")
-    follow(cluster, "Start the profile")
+    _, wait = commands_of("Start the profile")
+    apply(cluster, documented_profile("rollout"))
+    cluster.kubectl(*wait)
 
     def pods_lead():
         workers = {worker["name"] for worker in cluster.status("pack").get("workers", ())}

@@ -107,7 +107,7 @@ def test_the_file_of_the_readme_is_planned_applied_seen_and_undone(rig, reposito
     prose = prose.replace("&&\n    ", "&& ")
     commands = re.findall(r"^    ((?:make|pip|docker|helm|kubectl|stowplan) .*|IMAGE=.*)", prose, re.MULTILINE)
     commands = [command for command in commands if not command.startswith(ELSEWHERE)]
-    assert [command.split()[0] for command in commands] == ["helm", "helm", "kubectl"]
+    assert [command.split()[0] for command in commands] == ["helm", "kubectl", "helm", "kubectl"]
     assert f"stowplan plan --example {CHANGE}" in readme
     # There is no Prometheus here. tests/gitops/test_without_scheduler.py runs the review itself.
     (tmp_path / "review.yaml").write_text("simulations: {live: {enabled: true}}\n")

@@ -81,7 +81,7 @@ def test_the_manual_shows_the_summary_of_the_example_profile(repository):
 
 
 @pytest.mark.parametrize("point", ["multiPoint", "score"])
-def test_the_manual_shows_the_summary_of_a_dropped_filter_and_a_dropped_score_has_none(point, repository):
+def test_a_dropped_filter_comes_first_in_the_summary_and_a_dropped_score_is_no_problem(point):
     desk = Watching(without("TaintToleration", point), sized("n1", 4), sized("control-plane", 16).taint("reserved"))
     for number in range(4):
         desk.bind(web(f"p{number}"), "n1")
@@ -89,7 +89,10 @@ def test_the_manual_shows_the_summary_of_a_dropped_filter_and_a_dropped_score_ha
     if point == "score":
         assert shown == "Same or equally good node for 4 of 4 pods (100%)."
     else:
-        assert f"> {shown}" in (repository / "docs/adopt.md").read_text().replace("\\", "")
+        assert shown.startswith(
+            "4 pods would go to a node that the default filters refuse (shop/web on control-plane: node(s) had "
+            "untolerated taint(s) [TaintToleration]). Same or equally good node for 0 of 4 pods (0%)."
+        )
 
 
 @pytest.mark.parametrize(
