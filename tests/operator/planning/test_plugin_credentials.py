@@ -139,6 +139,22 @@ def test_a_change_of_a_masked_profile_is_not_evaluated(tmp_path, document, sched
     assert f"no run shows what the profile {scheduler} does today" in answer
 
 
+@pytest.mark.parametrize("base", [(), ("--base", "old.json")])
+@pytest.mark.parametrize(
+    ("key", "old", "new", "verdict"),
+    [
+        ("rackKey", "rack", "row", "Not evaluated"),
+        ("feed", "https://grid.example.com/v1?zone=a", "https://grid.example.com/v1?zone=b", "Not evaluated"),
+        ("apiToken", SECRET, f"{SECRET}-rotated", "No harm found"),
+        ("url", f"https://u:{SECRET}@grid.example.com", f"https://u:{SECRET}-2@grid.example.com", "No harm found"),
+    ],
+)
+def test_a_change_of_a_masked_text_passes_only_if_that_is_a_credential(tmp_path, base, key, old, new, verdict):
+    write_cluster(tmp_path, profile(args={key: old}))
+    write(tmp_path, "old.json", profile(args={key: old}))
+    assert verdict in plan(tmp_path, *base, "-f", write(tmp_path, "new.json", profile(args={key: new})))[0]
+
+
 def test_applying_the_same_profile_again_is_no_change(tmp_path):
     write_cluster(tmp_path, profile())
     assert "No harm found" in plan(tmp_path, "-f", write(tmp_path, "same.json", profile()))[0]

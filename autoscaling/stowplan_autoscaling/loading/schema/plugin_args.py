@@ -18,7 +18,13 @@ _HARMLESS_KEY: Final = re.compile(
     r"(?i:.*(topology|label|annotation|taint)[_-]?key)"
     r"|.*(File|Path|Name|Ref|Timeout|Interval|[_-](file|path|name|ref|timeout|interval))"
 )
+_CERTAIN_KEY: Final = re.compile(
+    r"(?<!Per)(?<![_-]per[_-])"
+    r"(?i:password|passwd|passphrase|secret|token|credentials?|authorization|dsn|(api|access|secret|private)[_-]?key)$"
+)
+"""Such a key holds a credential. Other masked keys, such as rackKey or maxConnections, may hold a setting."""
 _AFTER_SCHEME: Final = re.compile(r"(?<=://)\S+")
+_URL_USER: Final = re.compile(r"(?<=://)[^\s?]*@")
 
 
 def masked_args(args: Any) -> Any:
@@ -43,6 +49,18 @@ def masked_configuration(configuration: Object) -> Object:
 def masked_fields(profile: Object) -> list[str]:
     """Return the paths of a profile's args that have been masked."""
     return [leaf.shown for leaf in changed_leaves(None, profile) if MASK in str(leaf.new)]
+
+
+def hidden_changes(old: Object, new: Object) -> list[str]:
+    """Return the paths of the args that differ between two profiles only under the mask, and may be settings."""
+    return [
+        leaf.shown
+        for leaf in changed_leaves(old, new)
+        if leaf.is_replaced
+        and masked_value(leaf.old, leaf) == masked_value(leaf.new, leaf)
+        and not _is_certain(leaf.keys, leaf.holders[-1])
+        and _URL_USER.sub("", str(leaf.old)) != _URL_USER.sub("", str(leaf.new))
+    ]
 
 
 def masked_quotes(message: str, args: Any) -> str:
@@ -70,6 +88,8 @@ def _masked(value: Any, keys: tuple[str, ...], holder: Object) -> Any:
         return {key: _masked(inner, (*keys, str(key)), value) for key, inner in value.items()}
     if isinstance(value, list):
         return [_masked(item, keys, holder) for item in value]
+    if type(value) in {int, float} and _is_certain(keys, holder):
+        return MASK
     if not isinstance(value, str) or not value:
         return value
     if _is_credential(keys, holder):
@@ -96,6 +116,12 @@ def _is_credential(keys: tuple[str, ...], holder: Object) -> bool:
         if _is_secret_name(key):
             return True
     return False
+
+
+def _is_certain(keys: tuple[str, ...], holder: Object) -> bool:
+    """Return whether the value at a path can be nothing but a credential."""
+    name = str(holder.get("name")) if keys[-1] == "value" else keys[-1]
+    return _CERTAIN_KEY.search(name) is not None
 
 
 def _is_secret_name(name: str) -> bool:

@@ -15,9 +15,11 @@ from stowplan_autoscaling.inputs.managed_schedulers import provider_of
 from stowplan_autoscaling.loading.admission.deleting import not_deleted
 from stowplan_autoscaling.loading.owners import at, entries, template_in
 from stowplan_autoscaling.loading.schedulers.assigning import scheduler_name
+from stowplan_autoscaling.loading.schedulers.masked_profiles import ADVICE
 from stowplan_autoscaling.loading.schedulers.one_queue import queue_owners, sharing_a_queue
 from stowplan_autoscaling.loading.schedulers.routing import profile_label
 from stowplan_autoscaling.loading.schedulers.running import STOCK_PROFILE, RunningSchedulers, running_schedulers
+from stowplan_autoscaling.loading.schema.plugin_args import hidden_changes, masked_fields
 from stowplan_autoscaling.spec.errors import some_of
 from stowplan_autoscaling.spec.gaps import new_gap
 from stowplan_autoscaling.spec.recording import Gap
@@ -119,6 +121,7 @@ class SchedulerChange:
                 *self._orphans(unserved, cluster),
                 *self._unsimulated_fields(cluster),
                 *self._removed_extenders(running, profiles),
+                *self._masked_settings(running),
             ],
         )
 
@@ -208,6 +211,16 @@ class SchedulerChange:
             if name in in_base or running.extenders.get(name):
                 reason = f"the change removes the extenders of {name}, and no run shows what its pods do without them"
                 yield new_gap("field-not-simulated", reason, remedy="try it on a test cluster")
+
+    def _masked_settings(self, running: RunningSchedulers) -> Iterator[Gap]:
+        """Yield a gap for each profile in which the mask hides a change that may be more than a new credential."""
+        in_base = {name: profile for document in self._old for name, profile in document.profiles.items()}
+        for name, new in sorted(self._profiles.items()):
+            today = running.profiles.get(name, {})
+            if masked_fields(today) and (fields := hidden_changes(in_base.get(name, today), new)):
+                reason = f"no run shows what {some_of(fields)} does in the profile {name}, since it is masked"
+                remedy = ADVICE if name in in_base else f"if it stays as it is, give today's profile with {Term.BASE}"
+                yield new_gap("field-not-simulated", reason, remedy=remedy)
 
     def _unsimulated_fields(self, cluster: Sequence[Object]) -> Iterator[Gap]:
         for pair in self._pairs:
