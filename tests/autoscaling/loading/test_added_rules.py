@@ -4,6 +4,7 @@ from copy import deepcopy
 
 import pytest
 
+from stowplan_autoscaling.inputs.errors import InputError
 from stowplan_autoscaling.loading.load import load_simulation
 from stowplan_autoscaling.loading.owners import template_of
 from support.admitted_pods import ON_PAY, TAINT, Teams, apart, merged, spread
@@ -68,6 +69,13 @@ def test_what_kubernetes_adds_is_no_rule(load):
         pod["spec"]["affinity"] = {"nodeAffinity": required}
     loaded = load(cluster)
     assert (added(loaded), gaps(loaded)) == ({}, [])
+
+
+def test_the_selector_of_a_runtime_class_must_be_text(load):
+    scheduling = {"nodeSelector": {"sandbox": True}}
+    sandbox = cluster_wide("RuntimeClass", "gvisor", "node.k8s.io/v1", handler="runsc", scheduling=scheduling)
+    with pytest.raises(InputError, match=r"scheduling\.nodeSelector\.sandbox: must be text"):
+        load(Teams().deployment("ledger", 2), sandbox)
 
 
 def test_a_webhook_may_replace_an_anti_affinity_but_not_remove_a_selector(load):
@@ -168,6 +176,40 @@ def test_only_a_third_value_is_a_gap(load, team, found):
     loaded = load(cluster, edited)
     assert gaps(loaded) == found
     assert spec_of(loaded, LEDGER)["nodeSelector"] == {"team": team}
+
+
+def requiring(*terms):
+    required = {
+        "nodeSelectorTerms": [
+            {"matchExpressions": [{"key": key, "operator": "Exists"} for key in keys]} for keys in terms
+        ]
+    }
+    return {"affinity": {"nodeAffinity": {"requiredDuringSchedulingIgnoredDuringExecution": required}}}
+
+
+def test_a_new_workload_needs_a_node_that_its_own_and_the_added_affinity_allow(load):
+    cluster = Teams().deployment("ledger", 2).deployment("web", 2)
+    cluster.admit("ledger", {"spec": requiring(["team"])}).admit("web", {"spec": requiring(["team"])})
+    loaded = load(cluster, workload("Deployment", "portal", 1, **requiring(["ssd"], ["nvme"])))
+    both = requiring(["ssd", "team"], ["nvme", "team"])
+    assert spec_of(loaded, "Deployment shop/portal")["affinity"] == both["affinity"]
+    assert gaps(loaded) == [("rule-uncertain", "Deployment shop/portal")]
+    edited = merged(cluster.named("Deployment", "ledger"), {"spec": {"template": {"spec": requiring(["ssd"])}}})
+    assert gaps(load(cluster, edited)) == [("field-overwritten",)]
+
+
+@pytest.mark.parametrize(
+    ("admitted", "written", "is_gap"),
+    [
+        ("ScheduleAnyway", "ScheduleAnyway", False),
+        ("ScheduleAnyway", "DoNotSchedule", True),
+        ("DoNotSchedule", "ScheduleAnyway", True),
+    ],
+)
+def test_a_soft_spread_in_place_of_another_is_no_gap(load, admitted, written, is_gap):
+    cluster = Teams().deployment("ledger", 2).admit("ledger", spread("ledger", admitted))
+    edited = merged(cluster.named("Deployment", "ledger"), {"spec": {"template": spread("ledger", written, maxSkew=2)}})
+    assert gaps(load(cluster, edited)) == [("field-overwritten",)] * is_gap
 
 
 @pytest.mark.parametrize(

@@ -21,7 +21,18 @@ from stowplan_autoscaling.loading.owners import (
 )
 
 from .current_pods import CurrentPods, workload_behind
-from .pod_rules import AMONG_PODS, Rule, RuleKind, Rules, rules_of, selected_labels, selectors_in, with_rules
+from .pod_rules import (
+    AMONG_PODS,
+    REQUIRED_NODES,
+    Rule,
+    RuleKind,
+    Rules,
+    nodes_of_both,
+    rules_of,
+    selected_labels,
+    selectors_in,
+    with_rules,
+)
 
 
 class Edit(NamedTuple):
@@ -91,7 +102,17 @@ class AddedRules:
                 for rule, toleration in self._tolerations.get(wish, {}).items():
                     edits.setdefault(rule, Edit(None, toleration))
         own = self.rules_in(workload) if edits else {}
-        return {rule: edit.admitted for rule, edit in edits.items() if own.get(rule) == edit.written}
+        rules = {rule: edit.admitted for rule, edit in edits.items() if own.get(rule) == edit.written}
+        if self.has_two_affinities(workload):
+            # Admission may keep, replace or extend it. A node that both allow is open to the pod in each case.
+            rules[REQUIRED_NODES] = nodes_of_both(at(own[REQUIRED_NODES]), at(edits[REQUIRED_NODES].admitted))
+        return rules
+
+    def has_two_affinities(self, workload: Manifest) -> bool:
+        """Return whether a new workload requires other nodes than admission does for its neighbours."""
+        is_new = workload_behind(workload, self._live) not in self._live.objects
+        edit = self.edits_of(workload).get(REQUIRED_NODES) if is_new else None
+        return edit is not None and self.rules_in(workload).get(REQUIRED_NODES) not in (None, edit.admitted)
 
     def admitted(self, workload: Manifest) -> Manifest:
         """Return a workload whose template has the rules that its new pods get."""

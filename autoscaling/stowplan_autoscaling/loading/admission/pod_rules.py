@@ -77,8 +77,10 @@ class Rule(NamedTuple):
 Rules = Mapping[Rule, Any]
 """The value of each rule. None stands for an absent rule."""
 
+REQUIRED_NODES: Final = Rule(RuleKind.NODE_AFFINITY, ("spec", "affinity", "nodeAffinity", _REQUIRED))
 _WHOLE_FIELDS: Final = (
-    *(Rule(RuleKind.NODE_AFFINITY, ("spec", "affinity", "nodeAffinity", name)) for name in (_REQUIRED, _PREFERRED)),
+    REQUIRED_NODES,
+    Rule(RuleKind.NODE_AFFINITY, ("spec", "affinity", "nodeAffinity", _PREFERRED)),
     *(
         Rule(RuleKind.POD_AFFINITY, ("spec", "affinity", affinity, name))
         for affinity in ("podAffinity", "podAntiAffinity")
@@ -129,6 +131,17 @@ def with_rules(template: dict[str, Any], rules: Rules) -> dict[str, Any]:
     return template
 
 
+def nodes_of_both(first: Mapping[str, Any], second: Mapping[str, Any]) -> dict[str, Any]:
+    """Return the required node affinity that allows a node only if both of these do."""
+    terms = [
+        # An empty term matches no node.
+        {name: entries(one, name) + entries(other, name) for name in one | other} if one and other else {}
+        for one in entries(first, "nodeSelectorTerms")
+        for other in entries(second, "nodeSelectorTerms")
+    ]
+    return {"nodeSelectorTerms": terms}
+
+
 def selected_labels(selector: Mapping[str, Any]) -> Iterator[str]:
     """Yield the keys of a label selector, apart from those that Kubernetes sets for each pod."""
     expressions = (str(expression.get("key")) for expression in entries(selector, "matchExpressions"))
@@ -137,10 +150,23 @@ def selected_labels(selector: Mapping[str, Any]) -> Iterator[str]:
 
 def selectors_in(pod: Mapping[str, Any]) -> Iterator[dict[str, Any]]:
     """Yield the label selectors of a pod's affinity to other pods, and of its spread."""
+    return (at(term, "labelSelector") for term in _terms_in(pod))
+
+
+def keys_read_by(pod: Mapping[str, Any]) -> Iterator[str]:
+    """Yield the key of each label of pods that a pod's affinity or spread reads."""
+    for term in _terms_in(pod):
+        selector = at(term, "labelSelector")
+        yield from at(selector, "matchLabels")
+        yield from (str(expression.get("key")) for expression in entries(selector, "matchExpressions"))
+        yield from (*(term.get("matchLabelKeys") or ()), *(term.get("mismatchLabelKeys") or ()))
+
+
+def _terms_in(pod: Mapping[str, Any]) -> Iterator[dict[str, Any]]:
     for rule in _WHOLE_FIELDS:
         if rule.kind in AMONG_PODS:
             for term in entries(at(pod, *rule.path[:-1]), rule.path[-1]):
-                yield at(term.get("podAffinityTerm", term), "labelSelector")
+                yield at(term.get("podAffinityTerm", term))
 
 
 def _rule_of(toleration: Mapping[str, Any]) -> Rule:

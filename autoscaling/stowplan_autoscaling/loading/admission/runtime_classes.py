@@ -7,6 +7,7 @@ from __future__ import annotations
 
 from collections.abc import Iterator, Sequence
 
+from stowplan_autoscaling.inputs.errors import InputError
 from stowplan_autoscaling.loading.manifests import Manifest
 from stowplan_autoscaling.loading.owners import Owners, at, entries, template_of, with_template
 from stowplan_autoscaling.spec.gaps import new_gap
@@ -24,6 +25,11 @@ class RuntimeClasses:
     def __init__(self, objects: Sequence[Manifest], live: Owners) -> None:
         self._classes = {manifest.name: manifest.value for manifest in objects if manifest.kind == "RuntimeClass"}
         self._live = live
+        for manifest in (manifest for manifest in objects if manifest.kind == "RuntimeClass"):
+            for key, value in at(manifest.value, "scheduling", "nodeSelector").items():
+                if not isinstance(value, str):
+                    field = f"scheduling.nodeSelector.{key}"
+                    raise InputError(manifest.place, manifest.described, field, "must be text; put it in quotes")
 
     def admitted(self, workload: Manifest) -> Manifest:
         """Return the workload with what its class adds to a pod. A dumped pod has that already."""
