@@ -133,6 +133,22 @@ def test_a_disk_that_may_meet_another_class_is_not_evaluated(tmp_path, types, se
 
 
 @pytest.mark.slow
+@pytest.mark.parametrize(
+    ("new", "storage_class", "is_evaluated"),
+    [
+        ("c3-standard-4", "standard-rwo", True),
+        ("c3-standard-4", "standard", False),
+        ("n4-standard-4", "premium-rwo", False),
+    ],
+)
+def test_a_storage_class_of_gke_tells_the_type_of_a_disk(tmp_path, new, storage_class, is_evaluated):
+    cluster = with_disks(cluster_of(GKE, "n2-standard-4"), [0, 1])
+    for volume in (*cluster.of("PersistentVolume"), *cluster.of("PersistentVolumeClaim")):
+        volume["spec"]["storageClassName"] = storage_class
+    assert is_harmless(answer(tmp_path, cluster, f"main:instanceTypes={new}")) == is_evaluated
+
+
+@pytest.mark.slow
 def test_a_drained_disk_may_land_on_a_group_that_no_autoscaler_scales(tmp_path):
     cluster = with_disks(cluster_of(GKE, "n2-standard-4", "n4-standard-4"), [0, 1])
     cluster.items.remove(cluster.of("ConfigMap")[0])
