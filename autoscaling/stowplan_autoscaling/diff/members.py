@@ -10,8 +10,10 @@ from stowplan_autoscaling.edits.edit import Identity
 from stowplan_autoscaling.inputs.key_words import words_of
 from stowplan_autoscaling.inputs.keys import Key
 from stowplan_autoscaling.inputs.leaves import Object
+from stowplan_autoscaling.loading.admission.pod_rules import REQUIRED_NODES, keys_read_by
 from stowplan_autoscaling.loading.dumps.stand_ins import is_stand_in, shape_of, stateful_set
 from stowplan_autoscaling.loading.owners import at, dig, entries, pod_spec_in, put, template_in
+from stowplan_autoscaling.supply.pools import HOSTNAME_LABEL
 
 from .resource_parts import Part, count_in
 
@@ -75,9 +77,7 @@ def added_like(workloads: Sequence[Object], replicas: int, claims: Mapping[str, 
     model, identity = workloads[0], Identity.of(workloads[0])
     labels = [at(template_in(workload), "metadata", "labels") for workload in workloads]
     shared = {key: text for key, text in labels[0].items() if all(own.get(key) == text for own in labels)}
-    pod_spec = pod_spec_in(model)
-    rules = repr([pod_spec.get("affinity"), pod_spec.get("topologySpreadConstraints")])
-    if any(repr(key) in rules for key in labels[0] if key not in shared or "shard" in key):
+    if any(key not in shared or "shard" in key for key in labels[0].keys() & keys_read_by(template_in(model))):
         raise UnclearError("the added pods would be placed by labels that only the operator knows")
     key = Key("StatefulSet", identity.namespace, f"{identity.name}-added")
     added = stateful_set(key, put(template_in(model), ("metadata", "labels"), shared), replicas, claims)
@@ -99,4 +99,8 @@ def _are_shards(workloads: Sequence[Object]) -> bool:
 
 
 def _is_pinned(pod_spec: Object) -> bool:
-    return "kubernetes.io/hostname" in repr([pod_spec.get("nodeSelector"), dig(pod_spec, "affinity", "nodeAffinity")])
+    """Return whether a pod's selector or required node affinity names the hosts that it may use."""
+    terms = entries(at(pod_spec, *REQUIRED_NODES.path[1:]), "nodeSelectorTerms")
+    rules = [rule for term in terms for rule in (*entries(term, "matchExpressions"), *entries(term, "matchFields"))]
+    keys = [*at(pod_spec, "nodeSelector"), *(rule.get("key") for rule in rules if rule.get("operator") == "In")]
+    return any(key in (HOSTNAME_LABEL, "metadata.name") for key in keys)

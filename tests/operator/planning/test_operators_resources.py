@@ -194,6 +194,21 @@ def test_pinned_or_autoscaled_pods_get_no_count():
     assert "autoscaler" in inferred(cluster, ORDERS, more)
 
 
+@pytest.mark.parametrize(("operator", "is_pinned"), [("In", True), ("NotIn", False)])
+def test_pods_that_only_avoid_a_host_are_not_pinned(operator, is_pinned):
+    terms = [{"matchExpressions": [{"key": HOST, "operator": operator, "values": ["node-9"]}]}]
+    affinity = {"nodeAffinity": {"requiredDuringSchedulingIgnoredDuringExecution": {"nodeSelectorTerms": terms}}}
+    found = inferred(postgres(affinity=affinity), ORDERS, edited(ORDERS, instances=4))
+    assert "hosts" in found if is_pinned else found == {"orders": (4, "2Gi")}
+
+
+@pytest.mark.parametrize(("key", "moves"), [("sessionAffinity", False), ("podAntiAffinityType", True)])
+def test_the_affinity_of_sessions_moves_no_pod(key, moves):
+    new = edited(ORDERS, resources=LARGE, **{key: "other"})
+    entries = Diff({"": [ORDERS]}, {"": [new]}, postgres().objects).entries
+    assert any(entry.inferred_from for entry in entries) != moves
+
+
 def test_a_resource_is_found_without_the_objects_between_it_and_its_pods():
     larger, other = edited(POOL, resources=LARGE), put(POOL, ("metadata", "name"), "broker-large")
     assert inferred(kafka("broker", "controller"), POOL, larger) == {"events-broker": (3, "3Gi")}
