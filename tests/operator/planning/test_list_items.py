@@ -116,6 +116,15 @@ def test_the_manifest_of_a_custom_resource_replaces_a_list_and_its_patch_does_no
     assert merged("containers", *lists, ROLLOUT | {"spec": {}}) == [edited, SECOND]
 
 
+def test_a_replaced_list_keeps_the_clusters_value_of_an_unchanged_variable():
+    def sized(cpu, memory):
+        return FIRST | {"resources": {"requests": {"cpu": cpu, "memory": memory}}}
+
+    live, old = [SECOND, sized("250m", "1Gi")], [sized("${CPU}", "1Gi")]
+    assert merged("containers", live, old, [sized("${CPU}", "2Gi")], ROLLOUT) == [sized("250m", "2Gi")]
+    assert merged("containers", live, old, [sized("${CORES}", "1Gi")], ROLLOUT) == [sized("${CORES}", "1Gi")]
+
+
 def test_a_service_keeps_the_node_port_of_a_port_that_moves():
     http, grpc = {"name": "http", "port": 80}, {"name": "grpc", "port": 90}
     live = {"kind": "Service", "spec": {"ports": [http | {"nodePort": 30080}, grpc | {"nodePort": 30090}]}}

@@ -16,6 +16,7 @@ from stowplan_autoscaling.edits.merge_keys import MERGE_KEYS, is_custom, merge_k
 from stowplan_autoscaling.fitting.snapshot import Object, dig
 from stowplan_autoscaling.inputs.config_maps import NAMES
 from stowplan_autoscaling.inputs.leaves import by_name
+from stowplan_autoscaling.inputs.list_items import earlier_places
 from stowplan_autoscaling.inputs.replica_bounds import SCALER_GROUPS
 from stowplan_autoscaling.inputs.shapes import WITHHELD
 from stowplan_autoscaling.loading.owners import put, template_in
@@ -95,7 +96,7 @@ def three_way_merged(live: Any, old: Any, new: Any, keys: Mapping[str, str] = ME
     """Apply the difference between `old` and `new` to `live`. A list is replaced unless `keys` has its merge key."""
     old = {} if old is None else old
     if not all(isinstance(each, dict) for each in (live, old, new)):
-        return new
+        return _substituted(live, old, new)
     # The fields beside a type belong to it, as rollingUpdate does to the strategy RollingUpdate.
     if new.get("type") not in (old.get("type"), live.get("type"), None):
         return new
@@ -113,11 +114,26 @@ def three_way_merged(live: Any, old: Any, new: Any, keys: Mapping[str, str] = ME
     return result
 
 
-def _merged_list(live: Any, old: Any, new: list[Any], key: str, keys: Mapping[str, str]) -> list[Any]:
+def _substituted(live: Any, old: Any, new: Any) -> Any:
+    """Return `new` with the cluster's value for each unchanged variable, such as Flux's ${NAME}."""
+    if isinstance(new, str) and "${" in new and new == old and live is not None:
+        return live
+    if all(isinstance(value, dict) for value in (live, old, new)):
+        return {name: _substituted(live.get(name), old.get(name), part) for name, part in new.items()}
+    if not all(isinstance(value, list) for value in (live, old, new)):
+        return new
+    items, in_live = list(new), earlier_places(live, old, pairs_rest=len(live) == len(old))
+    for index, place in earlier_places(old, new, pairs_rest=True).items():
+        if place in in_live:
+            items[index] = _substituted(live[in_live[place]], old[place], new[index])
+    return items
+
+
+def _merged_list(live: Any, old: Any, new: list[Any], key: str, keys: Mapping[str, str]) -> Any:
     """Merge a list by its key. The manifest's items get its order, and those that only the cluster has stay."""
     present, before, after = (by_name(items, key) for items in (live, old, new))
     if present is None or before is None or after is None:
-        return new
+        return _substituted(live, old, new)
     items = {name: item for name, item in present.items() if name in after or name not in before}
     for name, item in after.items():
         if item != before.get(name):
