@@ -101,7 +101,8 @@ def test_a_new_message_rate_is_that_of_the_simulated_queue(sources, tmp_path, ra
 
 
 def test_the_answer_names_the_partitions_that_keep_a_move_from_helping(sources, tmp_path):
-    trigger = {"type": "kafka", "metadata": {"consumerGroup": "worker", "topic": "events", "version": "3.6.0"}}
+    metadata = {"bootstrapServers": "kafka:9092", "consumerGroup": "worker", "topic": "events", "version": "3.6.0"}
+    trigger = {"type": "kafka", "metadata": metadata}
     answer = plan(sources, tmp_path, manifest("worker", trigger))
     assert "its 4 partitions" in answer
     assert "would wait" not in answer
@@ -138,6 +139,8 @@ def test_a_rate_is_replayed_for_this_cluster_and_its_query_is_not_stored(sources
         ("api", promql(RATE[:-1]), "not valid PromQL"),
         ("api", promql(" + ".join([RATE] * 170)), "over 500 characters"),
         ("api", promql(RATE, customHeaders="X-Scope-OrgID=b"), "has customHeaders"),
+        ("api", promql(RATE, serverAddress=""), "has no address"),
+        ("worker", rabbitmq("orders", hostFromEnv=""), "has no address"),
         ("api", rabbitmq("orders"), "the CPU of Deployment shop/worker follows"),
         ("worker", rabbitmq("mail"), "Deployment shop/mailer scales on the same queue"),
         ("worker", rabbitmq("exports"), "ScaledJob shop/batch scales on the same queue"),
