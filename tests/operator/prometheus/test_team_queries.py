@@ -63,11 +63,20 @@ def test_twenty_queries_run_for_one_question():
 
 
 @pytest.mark.parametrize(
-    ("steps", "found"), [("1h:10ms", "too_fine"), ("300d:1s", "too_fine"), ("7d:1m", "backlog"), ("5m:", "backlog")]
+    ("steps", "found"),
+    [
+        ("1h:10ms", "too_fine"),
+        ("300d:1s", "too_fine"),
+        ("1h # [5m:1m]\n:10ms", "too_fine"),
+        ("1h:0.01i", "too_fine"),
+        ("7d:1m", "backlog"),
+        ("5m:", "backlog"),
+    ],
 )
-def test_a_subquery_that_could_overload_the_server_never_runs(steps, found):
-    store = Store()
-    assert facts(teams(store, labels={}).of_annotations({"backlog": f"max_over_time(jobs[{steps}])"})) == [found]
+@pytest.mark.parametrize("metricsql", ["", " default 0"])
+def test_a_subquery_that_could_overload_the_server_never_runs(steps, found, metricsql):
+    store, query = Store(), f"max_over_time(jobs[{steps}]){metricsql}"
+    assert facts(teams(store, labels={}).of_annotations({"backlog": query})) == [found]
     assert bool(store.asked) == (found == "backlog")
 
 
