@@ -99,12 +99,12 @@ def test_an_edit_of_a_namespaces_node_selector_is_not_evaluated(key):
     assert plan(cluster, "--base", file_of("old.json", old), "-f", file_of("new.json", new))[0] == "not-evaluated"
 
 
-def with_helpers():
+def with_helpers(cpu="10m", nodes=slice(None)):
     cluster = Teams(3, 0).deployment("web", 3)
     owner = custom("ceph.rook.io/v1", "CephCluster", "ceph")
-    for node in cluster.nodes:
+    for node in cluster.nodes[nodes]:
         host = {"kubernetes.io/hostname": node}
-        helper = workload("Deployment", f"crash-{node}", 1, owner, cpu="10m", nodeSelector=host)
+        helper = workload("Deployment", f"crash-{node}", 1, owner, cpu=cpu, nodeSelector=host)
         cluster.running(helper)[0]["spec"]["nodeName"] = node
     return cluster
 
@@ -113,6 +113,16 @@ def test_the_helper_of_a_node_goes_with_it():
     assert drill(with_helpers(), "node")[0] == {"passed"}
     found, text = plan(with_helpers(), "--set", "nodepool/default:instanceTypes=m5.2xlarge")
     assert found == "pass", text
+
+
+@pytest.mark.parametrize(
+    ("cpu", "nodes", "verdict"), [("1", slice(None), "harm"), ("10m", slice(None), "pass"), ("1", slice(1), "pass")]
+)
+def test_a_new_node_needs_room_for_the_helper_that_each_node_of_its_pool_has(cpu, nodes, verdict):
+    edits = "--set", "nodepool/default:instanceTypes=m5.large", "--set", "deploy/web:requests.cpu=1200m"
+    found, text = plan(with_helpers(cpu, nodes), *edits, "--set", "deploy/web:limits.cpu=2")
+    assert found == verdict, text
+    assert ("that an operator runs on each node" in text) == (verdict == "harm")
 
 
 @pytest.mark.parametrize("cpu", ["3900m", "10"])

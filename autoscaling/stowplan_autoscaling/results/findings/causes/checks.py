@@ -17,6 +17,10 @@ REASONS: Final = {
     "pod-security": Cause("its namespace enforces the Pod Security level {by}", "{said}"),
     "absent-object": Cause("{by} does not exist", "add the {kind} that {said} names"),
     "daemon-too-large": Cause("its pod requests more {resource} than the node has"),
+    "beside-per-node-pods": Cause(
+        "a new node has too little {resource} for it beside the pods that an operator runs on each node",
+        "lower its request, or allow a larger instance type",
+    ),
     "daemon-unmatched": Cause(
         "none matches its node selector, affinity and tolerations",
         f"make them match a node again. If this is meant, {_IF_MEANT}",
