@@ -222,6 +222,18 @@ def test_load_that_is_lost_until_an_eviction_asks_for_more_replicas(rehearse):
     assert confirmed(drill) == ["run enough replicas to lose one node, and spread them evenly"]
 
 
+def test_more_replicas_count_on_the_rules_that_admission_adds(rehearse):
+    cluster, taint = Cluster().deployment("web", 3), {"key": "team", "effect": "NoSchedule"}
+    spread = {"maxSkew": 1, "topologyKey": "rack", "whenUnsatisfiable": "ScheduleAnyway"}
+    for node in cluster.of("Node"):
+        node["spec"] = {**node.get("spec", {}), "taints": [taint]}
+    for pod in cluster.of("Pod"):
+        pod["spec"] = pod["spec"] | {"tolerations": [taint], "topologySpreadConstraints": [spread]}
+    demand = [{"name": "web", "target": WEB, "series": {"constant": {"value": 1.3}}, "usage": {}}]
+    (fix,) = rehearse(cluster, "zone", {"demand": demand}).drills[0].fixes
+    assert (fix.confirmed, [edit.value for edit in fix.edits]) == (True, ["5"])
+
+
 def test_a_timeline_sets_the_replicas_and_its_later_changes_are_no_harm(rehearse, tmp_path):
     changes = [
         {"op": "scale", "at": 0, "workload": "Deployment shop/web", "replicas": 6},
