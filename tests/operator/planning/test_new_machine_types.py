@@ -149,6 +149,18 @@ def test_a_storage_class_of_gke_tells_the_type_of_a_disk(tmp_path, new, storage_
 
 
 @pytest.mark.slow
+@pytest.mark.parametrize(
+    ("disk", "year", "is_evaluated"), [("pd-ssd", 2000, True), ("pd-standard", 2000, False), ("pd-ssd", 2100, False)]
+)
+def test_a_teams_storage_class_tells_the_type_of_the_disks_that_it_made(tmp_path, disk, year, is_evaluated):
+    cluster = with_disks(cluster_of(GKE, "n2-standard-4"), [0, 1])
+    metadata = {"name": "disk", "uid": "disk", "creationTimestamp": f"{year}-01-01T00:00:00Z"}
+    settings = {"provisioner": GCE_DISK, "parameters": {"type": disk}}
+    cluster.add({"apiVersion": "storage.k8s.io/v1", "kind": "StorageClass", "metadata": metadata, **settings})
+    assert is_harmless(answer(tmp_path, cluster, "main:instanceTypes=c3-standard-4")) == is_evaluated
+
+
+@pytest.mark.slow
 def test_a_drained_disk_may_land_on_a_group_that_no_autoscaler_scales(tmp_path):
     cluster = with_disks(cluster_of(GKE, "n2-standard-4", "n4-standard-4"), [0, 1])
     cluster.items.remove(cluster.of("ConfigMap")[0])

@@ -5,7 +5,8 @@ from __future__ import annotations
 from collections.abc import Iterator, Sequence
 
 from stowplan_autoscaling.ecosystem.clouds.azure import STANDARD_CLASSES, lacks_premium_storage
-from stowplan_autoscaling.ecosystem.clouds.gcp import disk_class, takes_disks_of
+from stowplan_autoscaling.ecosystem.clouds.gcp import SSD_DISKS, disk_class, takes_ssd_disks
+from stowplan_autoscaling.inputs.shapes import WITHHELD, checksum
 from stowplan_autoscaling.inputs.storage.drivers import AZURE_DISK, GCE_DISK, driver_of
 from stowplan_autoscaling.loading.known import labels_of_node
 from stowplan_autoscaling.loading.manifests import Manifest
@@ -30,7 +31,7 @@ from .members import offering_of
 def disk_gaps(pools: Sequence[Pool], objects: Sequence[Manifest], spec: SimulationSpec) -> Iterator[Gap]:
     """Yield a gap for each machine type on which a pod may land, and which takes other disks than the pod's node.
 
-    A snapshot does not have the type of a disk. Only a provider's StorageClass or its present node tells what takes it.
+    A snapshot does not have the type of a disk. Only its StorageClass or its present node tells what takes it.
     """
     if spec.group_edits is None:
         return
@@ -45,7 +46,7 @@ def disk_gaps(pools: Sequence[Pool], objects: Sequence[Manifest], spec: Simulati
     anywhere = [node for _, node in launched] + [typed_object(node) for node in nodes.values() if not is_outdated(node)]
     owners = Owners(objects)
     moved: dict[str, set[str]] = {}
-    for pod, classes in _pods_with_disks(objects):
+    for pod, has_only_ssds in _pods_with_disks(objects):
         home = nodes.get(at(pod.value, "spec").get("nodeName", ""))
         if home is None:
             continue
@@ -54,7 +55,7 @@ def disk_gaps(pools: Sequence[Pool], objects: Sequence[Manifest], spec: Simulati
         successor = pod_of({}, at(template_of(workload) or pod.value, "spec")).spec
         for node in anywhere if is_outdated(home) else new:
             new_type = offering_of(node.metadata.labels).instance_type
-            takes = "" if all(takes_disks_of(new_type, name) for name in classes) else _disks_of(new_type)
+            takes = "" if has_only_ssds and takes_ssd_disks(new_type) else _disks_of(new_type)
             if takes and takes != _disks_of(old_type) and _may_land(successor, zone, node):
                 moved.setdefault(new_type, set()).add(workload.described)
     for new_type, names in sorted(moved.items()):
@@ -69,21 +70,32 @@ def _disks_of(instance_type: str) -> str:
     return "no Premium SSD" if lacks_premium_storage(instance_type) else ""
 
 
-def _pods_with_disks(objects: Sequence[Manifest]) -> Iterator[tuple[Manifest, set[str]]]:
-    """Yield each pod with the StorageClasses of its claims, apart from volumes that every type can mount."""
-    others, classes = set(), {}
+def _pods_with_disks(objects: Sequence[Manifest]) -> Iterator[tuple[Manifest, bool]]:
+    """Yield each pod with a volume that some type cannot mount, and whether all of those are of the SSD_DISKS."""
+    classes = {manifest.name: manifest for manifest in objects if manifest.kind == "StorageClass"}
+    others, ssds = set(), set()
     for manifest in objects:
         if manifest.kind != "PersistentVolume":
             continue
         volume, claim = typed_object(manifest), at(manifest.value, "spec", "claimRef")
         key = f"{claim.get('namespace')}/{claim.get('name')}"
-        classes[key] = volume.class_name
+        if volume.class_name in SSD_DISKS or _has_made_ssd(classes.get(volume.class_name), manifest):
+            ssds.add(key)
         may_be_premium = driver_of(volume) == AZURE_DISK and volume.class_name not in STANDARD_CLASSES
         if driver_of(volume) != GCE_DISK and not may_be_premium:
             others.add(key)
     for pod in objects:
         if pod.kind == "Pod" and (disks := set(claim_keys(typed_object(pod))) - others):
-            yield pod, {classes.get(key, "") for key in disks}
+            yield pod, disks <= ssds
+
+
+def _has_made_ssd(storage_class: Manifest | None, volume: Manifest) -> bool:
+    """Return whether a StorageClass is not younger than a volume, and its only parameter is one of the SSD_DISKS."""
+    if storage_class is None:
+        return False
+    created, made = (str(at(found.value, "metadata").get("creationTimestamp")) for found in (storage_class, volume))
+    stored = at(storage_class.value, WITHHELD).get("parameters") or checksum([storage_class.value.get("parameters")])
+    return created <= made and any(stored == checksum([{"type": disk}]) for disk in SSD_DISKS.values())
 
 
 def _may_land(pod: PodSpec, zone: str, node: Node) -> bool:
