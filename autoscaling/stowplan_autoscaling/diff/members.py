@@ -67,7 +67,9 @@ def members_of(key: str, counter: Part, edited: Object, tied: Sequence[Object]) 
         if not pods or not is_product or not (_are_shards(workloads) if of_shards else len(workloads) == pods):
             raise UnclearError(NOT_MATCHED)
         members = Members(copied=workloads)
-    if new < old and (members.copied or any(map(is_stand_in, workloads))):
+    # `replicas: 0` is the usual way to stop a workload. Another count of zero may remove its data.
+    loses_all = new == 0 and key != "replicas"
+    if new < old and (loses_all or members.copied or any(map(is_stand_in, workloads))):
         raise UnclearError(UNKNOWN_NEEDS)
     return members
 

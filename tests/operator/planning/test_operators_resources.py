@@ -133,6 +133,13 @@ def test_a_count_at_the_top_yields_only_to_an_equal_one():
     assert "cannot be matched" in scaled(allocators=3)
 
 
+def test_no_members_at_all_are_left_to_a_reviewer():
+    old = resource("Elasticsearch", "logs", count=3, resources=SMALL)
+    cluster = OperatedCluster().stateful_set("logs-data", 3, old, SMALL)
+    assert inferred(cluster, old, edited(old, count=2)) == {"logs-data": (2, "2Gi")}
+    assert "quorum" in inferred(cluster, old, edited(old, count=0))
+
+
 def test_the_path_of_a_count_may_name_a_container():
     old, cluster = (
         resource("RedisFailover", "cache", redis={"replicas": 3}, sentinel={"replicas": 3}),
