@@ -16,13 +16,11 @@ from stowplan_autoscaling.loading.manifests import Manifest
 from stowplan_autoscaling.loading.owners import at, entries, template_of
 from stowplan_autoscaling.loading.schema.fields import Use
 from stowplan_autoscaling.loading.schema.kinds import kind_of
-from stowplan_autoscaling.loading.schema.marks import MutatingWebhooks
+from stowplan_autoscaling.loading.schema.marks import MutatingWebhooks, is_release_label
 from stowplan_autoscaling.loading.validation.api_fields import unknown_fields
 from stowplan_autoscaling.loading.workloads.heaps import heaps_of
 from stowplan_autoscaling.results.review import Bearing
 from stowplan_scheduler.quantity import NANOS, QuantityError, parse_quantity
-
-from .values import is_release_label
 
 if TYPE_CHECKING:
     from stowplan_autoscaling.loading.load import LoadedSimulation

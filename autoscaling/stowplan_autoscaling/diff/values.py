@@ -12,7 +12,7 @@ from typing import Any, Final
 from stowplan_autoscaling.inputs.key_words import CAPACITY_WORD, IMAGE_KEY, is_image, speaks_of_capacity, words_of
 from stowplan_autoscaling.inputs.leaves import Leaf
 from stowplan_autoscaling.loading.schema.fields import Use, use_of
-from stowplan_autoscaling.loading.schema.marks import has_known_reader
+from stowplan_autoscaling.loading.schema.marks import has_known_reader, is_release_label
 from stowplan_autoscaling.results.review import Bearing
 
 _POD_SETTING: Final = re.compile(
@@ -61,9 +61,6 @@ _FREE_FORM: Final = re.compile(
     r"|(.* )?(relabelings|scrape configs)"
 )
 """Below these keys, words such as "resources" and "node" mean something else."""
-_RELEASE_LABEL: Final = re.compile(
-    r"(.*[/._-])?(version|chart|revision|commit|sha|checksum|hash|build|tag)", re.IGNORECASE
-)
 _VARIABLE: Final = re.compile(
     r"(.* )?(version|tag|image|digest|domain|host|hostname|url|ip|addr|address|cidr"
     r"|tz|timezone|email|password|token|key)"
@@ -92,11 +89,6 @@ def _is_disabled(leaf: Leaf) -> bool:
     if any(holder.get("enabled") in (False, "false") for holder in leaf.holders):
         return True
     return leaf.parent is not None and _is_disabled(leaf.parent)
-
-
-def is_release_label(key: str) -> bool:
-    """Return whether a label is one that every release changes."""
-    return bool(_RELEASE_LABEL.fullmatch(key))
 
 
 def bearing_of_value(leaf: Leaf, start: int, *, is_controller: bool = False) -> Bearing:

@@ -37,6 +37,27 @@ def test_an_edit_of_the_namespace_may_end_the_toleration(tmp_path, written, admi
 
 
 @pytest.mark.parametrize(
+    ("part", "marks", "is_blocked"),
+    [
+        ("labels", {"owner": "ana"}, False),
+        ("labels", {"helm.sh/chart": "shop-2"}, False),
+        ("labels", {"helm.sh/chart": "shop-2", "tenant": "ml"}, True),
+        ("labels", {"admission.gatekeeper.sh/ignore": "no-self-managing"}, True),
+        ("labels", {"shared": "true"}, True),
+        ("labels", {"policy-version": "2"}, True),
+        ("annotations", {"example.com/tenant": "ml"}, True),
+    ],
+)
+def test_a_new_plain_label_or_a_release_ends_no_toleration(tmp_path, part, marks, is_blocked):
+    cluster = Teams().deployment("ledger", 2).admit("ledger", ON_PAY)
+    labels = {"tenant": "pay", "helm.sh/chart": "shop-1", "policy-version": "1"}
+    namespace = {"apiVersion": "v1", "kind": "Namespace", "metadata": {"name": "shop", "labels": labels}}
+    cluster.add(merged(namespace, {"metadata": {"uid": "shop", "creationTimestamp": "2026-01-01T00:00:00Z"}}))
+    scaled = merged(cluster.named("Deployment", "ledger"), {"spec": {"replicas": 3}})
+    assert bool(blocked(tmp_path, cluster, merged(namespace, {"metadata": {part: marks}}), scaled)) == is_blocked
+
+
+@pytest.mark.parametrize(
     ("neighbours", "own", "is_blocked"),
     [
         (["ledger"], SELECTED["spec"], True),

@@ -99,6 +99,19 @@ def test_an_edit_of_a_namespaces_node_selector_is_not_evaluated(key):
     assert plan(cluster, "--base", file_of("old.json", old), "-f", file_of("new.json", new))[0] == "not-evaluated"
 
 
+@pytest.mark.parametrize(
+    ("labels", "verdict"), [({"owner": "ana", "chart": "shop-2"}, "pass"), ({"tenant": None}, "not-evaluated")]
+)
+def test_only_some_labels_of_a_namespace_may_end_a_toleration(labels, verdict):
+    cluster = Teams().deployment("ledger", 2).admit("ledger", ON_PAY)
+    namespace = cluster.add(stored("Namespace", "shop", {}, namespace="", apiVersion="v1"))
+    namespace["metadata"]["labels"] = {"tenant": "pay", "chart": "shop-1"}
+    old = [namespace, cluster.named("Deployment", "ledger")]
+    new = [merged(old[0], {"metadata": {"labels": labels}}), merged(old[1], {"spec": {"replicas": 3}})]
+    found, text = plan(cluster, "--quick", "--base", file_of("old.json", *old), "-f", file_of("new.json", *new))
+    assert found == verdict, text
+
+
 def with_helpers(cpu="10m", nodes=slice(None)):
     cluster = Teams(3, 0).deployment("web", 3)
     owner = custom("ceph.rook.io/v1", "CephCluster", "ceph")

@@ -35,6 +35,9 @@ _HARMLESS: Final = re.compile(
 )
 """These match the words of a key that neither adds a container, nor sizes one, nor moves a pod."""
 _CAPACITY: Final = re.compile(r"\b(cpu|mem|memory|resources|requests?|limits?|storage|sidecar|inject|injection)\b")
+_RELEASE_LABEL: Final = re.compile(
+    r"(.*[/._-])?(version|chart|revision|commit|sha|checksum|hash|build|tag)", re.IGNORECASE
+)
 _VAULT_FILE: Final = re.compile(r"vault\.hashicorp\.com/agent-inject-(secret|template|file|command|perms|token)\b")
 """These say which files an agent writes, once another annotation has turned it on."""
 
@@ -48,6 +51,11 @@ def is_harmless(key: str) -> bool:
         return False
     # A domain such as sidecar.logging-extensions.banzaicloud.io says what its sidecar is for, and not what a key sets.
     return _HARMLESS.search(name if key.startswith("sidecar.") else words) is not None
+
+
+def is_release_label(key: str) -> bool:
+    """Return whether a label is one that every release changes."""
+    return bool(_RELEASE_LABEL.fullmatch(key))
 
 
 def is_in_domains(key: str, domains: Iterable[str]) -> bool:
