@@ -21,6 +21,7 @@ from .edit import Object, written_key
 
 if TYPE_CHECKING:
     from stowplan_autoscaling.ecosystem.clouds.records import Service
+    from stowplan_autoscaling.loading.admission.pod_rules import Rules
     from stowplan_autoscaling.loading.load import LoadedSimulation
 
 
@@ -55,6 +56,10 @@ class Origins:
         """Return the object with a workload's pod template: itself, or the one that it refers to."""
         return referenced(workload, self.objects) or workload
 
+    def added_rules(self, name: str) -> Rules:
+        """Return the rules that admission gives the pods of a written workload, or of the holder of its template."""
+        return self._added_rules.get(name, {})
+
     def scaler_of(self, workload: Manifest) -> Manifest | None:
         """Return the HPA or ScaledObject of a written workload."""
         return self._scalers.get(workload.described)
@@ -80,6 +85,15 @@ class Origins:
     def group_objects(self) -> dict[str, Object]:
         """Map the name of each node group, and of the autoscaler, to the object that --set edits."""
         return {str(written_key(value)): value for value in edited_group_objects(self.loaded)}
+
+    @cached_property
+    def _added_rules(self) -> dict[str, Rules]:
+        return {
+            manifest.described: rules
+            for name, rules in self.loaded.added_rules.items()
+            if (workload := self.written(name))
+            for manifest in (workload, self.template_holder(workload))
+        }
 
     @cached_property
     def _scalers(self) -> dict[str, Manifest]:

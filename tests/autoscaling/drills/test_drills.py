@@ -11,8 +11,13 @@ from stowplan_autoscaling.drills.headline import headline
 from stowplan_autoscaling.drills.judging import judged
 from stowplan_autoscaling.drills.result import worsened
 from stowplan_autoscaling.drills.runs import Runs, Trial
+from stowplan_autoscaling.edits.origins import Origins
+from stowplan_autoscaling.edits.remedy import Problem
 from stowplan_autoscaling.loading.load import load_simulation
+from stowplan_autoscaling.results.findings import finding
+from stowplan_autoscaling.results.findings.edits import remedies
 from stowplan_autoscaling.results.report import Recovery, WorkloadHarm
+from support.admitted_pods import Teams, spread
 from support.drill_clusters import ZONE, Cluster
 from support.eks_dump import autoscaler, stored, workload
 
@@ -224,14 +229,36 @@ def test_load_that_is_lost_until_an_eviction_asks_for_more_replicas(rehearse):
 
 def test_more_replicas_count_on_the_rules_that_admission_adds(rehearse):
     cluster, taint = Cluster().deployment("web", 3), {"key": "team", "effect": "NoSchedule"}
-    spread = {"maxSkew": 1, "topologyKey": "rack", "whenUnsatisfiable": "ScheduleAnyway"}
+    racks = {"maxSkew": 1, "topologyKey": "rack", "whenUnsatisfiable": "ScheduleAnyway"}
     for node in cluster.of("Node"):
         node["spec"] = {**node.get("spec", {}), "taints": [taint]}
     for pod in cluster.of("Pod"):
-        pod["spec"] = pod["spec"] | {"tolerations": [taint], "topologySpreadConstraints": [spread]}
+        pod["spec"] = pod["spec"] | {"tolerations": [taint], "topologySpreadConstraints": [racks]}
     demand = [{"name": "web", "target": WEB, "series": {"constant": {"value": 1.3}}, "usage": {}}]
     (fix,) = rehearse(cluster, "zone", {"demand": demand}).drills[0].fixes
     assert (fix.confirmed, [edit.value for edit in fix.edits]) == (True, ["5"])
+
+
+def test_a_second_replica_leaves_its_spread_to_admission(rehearse):
+    cluster = Teams(3, 0).deployment("login", 1).admit("login", spread("login"))
+    (fix,) = (fix for drill in rehearse(cluster, "zone").drills for fix in drill.fixes)
+    assert (fix.confirmed, [edit.key for edit in fix.edits]) == (True, ["replicas"])
+    assert fix.text.endswith("leave their spread to admission")
+
+
+def test_replicas_in_one_zone_are_spread_in_the_policy_that_sets_their_spread(rehearse):
+    cluster = Teams(3, 0).deployment("web", 2).admit("web", spread("web", "ScheduleAnyway"))
+    drills = rehearse(cluster.place("web", cluster.general[:1]), "zone").drills
+    (fix,) = (fix for drill in drills for fix in drill.fixes)
+    assert (fix.text.partition(":")[0], fix.edits) == ("in the policy that sets their spread", ())
+
+
+@pytest.mark.parametrize("is_admitted", [True, False])
+def test_no_fix_edits_a_rule_that_admission_sets(tmp_path, is_admitted):
+    cluster = Teams(3, 0).deployment("web", 2).admit("web", spread("web", "ScheduleAnyway") if is_admitted else {})
+    origins = Origins(load_simulation(cluster.write(tmp_path)))
+    found = finding("replicas-not-spread", ["Deployment shop/web"], cause="zone", places="a")
+    assert any(remedies(found, Problem(names=found.objects, evidence={}, origins=origins))) != is_admitted
 
 
 def test_a_timeline_sets_the_replicas_and_its_later_changes_are_no_harm(rehearse, tmp_path):
