@@ -3,6 +3,7 @@
 import pytest
 from msgspec.structs import replace
 
+from stowplan_autoscaling.drills import Settings as DrillSettings
 from stowplan_autoscaling.edits.remedy import Remedy, Setting
 from stowplan_autoscaling.experiment import plan_of
 from stowplan_autoscaling.experiment.comparison import Finding
@@ -15,7 +16,7 @@ from stowplan_autoscaling.results.findings import edits
 from stowplan_autoscaling.results.findings.codes import CODES, REASONS
 from stowplan_autoscaling.results.findings.edits import set_argument
 from stowplan_autoscaling.results.report import FixEdit
-from stowplan_operator.planning import Inputs, Proposal, plan
+from stowplan_operator.planning import Inputs, Proposal, drill, plan
 from support import priced_clusters
 from support.drill_clusters import Cluster
 from support.eks_dump import stored
@@ -206,3 +207,12 @@ def test_an_edit_is_a_fix_only_for_the_findings_whose_symptom_it_ended(tmp_path)
     room = ("NodePool work", "max", "6")
     findings = [offering("pods-pending", "", name, room) for name in (WEB, API)]
     assert [found.trial for found in tried(tmp_path, capped(), findings)] == ["fixed", "harmless"]
+
+
+def test_a_drill_raises_a_maximum_that_the_change_sets(tmp_path):
+    grouped([("one", 1, 1, 3), ("two", 1, 1, 3)], flags=None).deployment("web", 2, "3").write(tmp_path)
+    inputs = Inputs(snapshot=str(tmp_path / "cluster.json"), no_prometheus=True)
+    proposal = Proposal(sets=("nodegroup/one:max=1", "nodegroup/two:max=1"))
+    report = drill(inputs, str(tmp_path / "out"), proposal, settings=DrillSettings(kinds=("zone",)))
+    confirmed = [edit for result in report.drills for fix in result.fixes if fix.confirmed for edit in fix.edits]
+    assert {(edit.key, edit.value) for edit in confirmed} == {("max", "2")}
