@@ -19,7 +19,7 @@ REASONS: Final = {
     "daemon-too-large": Cause("its pod requests more {resource} than the node has"),
     "beside-per-node-pods": Cause(
         "a new node has too little {resource} for it beside the pods that an operator runs on each node",
-        "lower its request, or allow a larger instance type",
+        "allow a larger instance type",
     ),
     "daemon-unmatched": Cause(
         "none matches its node selector, affinity and tolerations",
