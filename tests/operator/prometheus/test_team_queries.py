@@ -80,6 +80,11 @@ def test_a_subquery_that_could_overload_the_server_never_runs(steps, found, metr
     assert bool(store.asked) == (found == "backlog")
 
 
+def test_a_class_of_characters_is_no_subquery():
+    query = 'sum(jobs{queue=~"orders-[[:digit:]]+"}) default 0'
+    assert facts(teams(Store(), labels={}).of_annotations({"backlog": query})) == ["backlog"]
+
+
 @pytest.mark.parametrize("is_live", [False, True])
 @pytest.mark.parametrize(
     ("query", "found"),
