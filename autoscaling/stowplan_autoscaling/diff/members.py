@@ -10,10 +10,10 @@ from stowplan_autoscaling.edits.edit import Identity
 from stowplan_autoscaling.inputs.key_words import words_of
 from stowplan_autoscaling.inputs.keys import Key
 from stowplan_autoscaling.inputs.leaves import Object
+from stowplan_autoscaling.inputs.storage.drivers import HOSTNAME_LABEL
 from stowplan_autoscaling.loading.admission.pod_rules import REQUIRED_NODES, keys_read_by
 from stowplan_autoscaling.loading.dumps.stand_ins import is_stand_in, shape_of, stateful_set
 from stowplan_autoscaling.loading.owners import at, dig, entries, pod_spec_in, put, template_in
-from stowplan_autoscaling.supply.pools import HOSTNAME_LABEL
 
 from .resource_parts import Part, count_in
 
