@@ -86,7 +86,7 @@ class Pools(Profiles):
     def events(self, name: str) -> list[tuple[str, str]]:
         """Reason and note."""
         found = self._api.all("events.k8s.io/v1", "Event", "default")
-        about = [each for each in found if (each["regarding"]["kind"], each["regarding"]["name"]) == ("NodePool", name)]
+        about = [each for each in found if {"kind": "NodePool", "name": name}.items() <= each["regarding"].items()]
         return [(each["reason"], each.get("note", "")) for each in about]
 
     @staticmethod

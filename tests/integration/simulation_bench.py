@@ -48,7 +48,9 @@ def settled(api, operator, name):
 def warnings_about(api, name):
     """The reasons of the Warning events about a cluster-scoped object."""
     events = api.all("v1", "Event", "default")
-    return {each["reason"] for each in events if each["involvedObject"]["name"] == name and each["type"] == "Warning"}
+    # An Event need not name its object. The API server writes such a one if it cannot create its ServiceCIDR at once.
+    about = [event for event in events if event["involvedObject"].get("name") == name]
+    return {event["reason"] for event in about if event["type"] == "Warning"}
 
 
 def fetch_report(kubeconfig, *arguments):
