@@ -22,7 +22,8 @@ FULL = (
 
 
 def pods(side: Side) -> int:
-    return len(side.list("Pod"))
+    """Return how many pods are not terminating."""
+    return sum(not pod["metadata"].get("deletionTimestamp") for pod in side.list("Pod"))
 
 
 def without_amounts(side: Side) -> str:
