@@ -138,6 +138,14 @@ def test_a_new_node_needs_room_for_the_helper_that_each_node_of_its_pool_has(cpu
     assert ("that an operator runs on each node" in text) == (verdict == "harm")
 
 
+def test_the_advice_of_a_larger_instance_type_makes_room_beside_the_helper():
+    larger = "--set", "deploy/web:requests.cpu=1200m", "--set", "deploy/web:limits.cpu=2"
+    _, text = plan(with_helpers("1"), *larger, "--set", "nodepool/default:instanceTypes=m5.large")
+    assert "allow a larger instance type" in text.lower()
+    found, text = plan(with_helpers("1"), *larger, "--set", "nodepool/default:instanceTypes=m5.2xlarge")
+    assert found == "pass", text
+
+
 @pytest.mark.parametrize("cpu", ["3900m", "10"])
 def test_a_helper_that_lacks_room_on_a_node_which_stays_is_harm(cpu):
     cluster = with_helpers()
