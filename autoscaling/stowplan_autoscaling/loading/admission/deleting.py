@@ -12,7 +12,7 @@ from stowplan_autoscaling.ecosystem.workloads import kinds_that
 from stowplan_autoscaling.inputs.keys import JOBS
 from stowplan_autoscaling.keda.objects import PAUSE
 from stowplan_autoscaling.loading.manifests import Manifest
-from stowplan_autoscaling.loading.owners import Owners, at, changed, is_claim_of, target_of
+from stowplan_autoscaling.loading.owners import Owners, at, changed, dig, is_claim_of, target_of
 from stowplan_autoscaling.loading.pool_objects import KARPENTER, POOL, group_of
 from stowplan_autoscaling.spec.candidates import PatchTarget
 from stowplan_autoscaling.spec.errors import some_of
@@ -81,6 +81,14 @@ class Deletion(NamedTuple):
             elif each.described not in self.names:
                 result.append(each)
         return result
+
+
+def is_stopped(workload: Manifest) -> bool:
+    """Return whether a workload has the value that `Deletion.stopped` gives a deleted one."""
+    if workload.kind not in _STOPPED:
+        return False
+    path, value = _STOPPED[workload.kind]
+    return bool(dig(workload.value, *path) == value)
 
 
 def deletion_of(targets: Sequence[PatchTarget], objects: Sequence[Manifest]) -> Deletion:
