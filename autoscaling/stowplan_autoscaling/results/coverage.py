@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from typing import Literal
 
-from stowplan_autoscaling.spec.gap_codes import CheckName
+from stowplan_autoscaling.spec.gap_codes import GAP_CODES, CheckName
 
 from .backtest import BacktestFigure
 from .notes import Note
@@ -26,6 +26,11 @@ class GapReport(ReportPart, frozen=True, kw_only=True):
     """Whether it concerns under 1% of the cluster, and no change touches that part."""
     check: CheckName | None = None
     """The check that it leaves open. None stands for the usual one of its code."""
+
+    @property
+    def keeps_figures(self) -> bool:
+        """Return whether the runs have the whole change all the same."""
+        return self.code in GAP_CODES and GAP_CODES[self.code].keeps_figures
 
     @property
     def text(self) -> str:
@@ -83,3 +88,7 @@ class Coverage(ReportPart, frozen=True, kw_only=True):
     def gaps_of(self, candidate: str) -> list[GapReport]:
         """Return the gaps that bear on a candidate's change."""
         return [gap for gap in self.gaps if candidate in gap.candidates]
+
+    def gaps_in_runs(self, candidate: str) -> list[GapReport]:
+        """Return those of them that put the figures of its runs in doubt."""
+        return [gap for gap in self.gaps_of(candidate) if not gap.keeps_figures]

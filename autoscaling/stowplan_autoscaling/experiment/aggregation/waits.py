@@ -23,7 +23,7 @@ def stated_wait(
     if wait is None or not wait.is_clear:
         return wait
     # A poor backtest leaves nothing out, and the answer already says that its figures are rough.
-    has_gaps = any(gap.code != "poor-backtest" for gap in gaps)
+    has_gaps = any(gap.code != "poor-backtest" and not gap.keeps_figures for gap in gaps)
     # The replicas that a harmful change never makes have no wait, so a shorter one proves nothing.
     is_clear = not has_gaps and (wait.is_longer or not does_harm)
     if is_clear and runs.control:

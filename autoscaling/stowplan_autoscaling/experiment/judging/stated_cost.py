@@ -35,7 +35,7 @@ def stated_cost(subject: Subject) -> StatedCost | None:
     """Return the change of the monthly cost that the runs support, or None if they do not tell."""
     report, candidate = subject.report, subject.candidate
     cost = subject.difference(_MONTHLY)
-    if cost is None or subject.has_gaps or not report.is_complete:
+    if cost is None or subject.has_gaps_in_runs or not report.is_complete:
         return None
     releases = deciding_releases(candidate)
     if releases is not None and releases.before is None:
