@@ -44,6 +44,8 @@ class Changes:
     """These dumped workloads get a lower limit, or their first one. The keys are "cpu" and "memory"."""
     reduced: dict[str, set[str]] = field(default_factory=dict)
     """These dumped workloads get a lower request, by resource. "cpu" also has those that get fewer replicas."""
+    shrunk: set[str] = field(default_factory=set)
+    """These workloads, which are only manifests, get a lower request or limit."""
     idle: list[str] = field(default_factory=list)
     """These changed objects have a schedule that is not due during the run. Each entry names that schedule."""
     ended: list[str] = field(default_factory=list)
@@ -200,8 +202,7 @@ def _add_field(found: Changes, record: ChangeRecord, running: RunningPods) -> No
         found.releases.append(workload)
     if path in _LEAST_REPLICAS:
         found.exposed.add(workload)
-    if record.versions[0].dumped:
-        _add_cut(found, workload, record, running)
+    _add_cut(found, workload, record, running)
 
 
 def _add_defaults(found: Changes, workload: str, old: PodSpec, new: PodSpec) -> None:
@@ -223,8 +224,8 @@ def _add_defaults(found: Changes, workload: str, old: PodSpec, new: PodSpec) -> 
 
 def _add_cut(found: Changes, workload: str, record: ChangeRecord, running: RunningPods) -> None:
     """Record whether a changed field leaves a workload with less than its template and its running pods have."""
-    leaf = record.leaf
-    if leaf.path == "spec.replicas" and leaf.old is not None and is_lower(leaf.new, leaf.old):
+    leaf, is_dumped = record.leaf, record.versions[0].dumped
+    if is_dumped and leaf.path == "spec.replicas" and leaf.old is not None and is_lower(leaf.new, leaf.old):
         found.reduced.setdefault("cpu", set()).add(workload)
     part, _, resource = leaf.path.partition("resources.")[2].partition(".")
     if resource not in {"cpu", "memory"} or part not in {"requests", "limits"}:
@@ -240,7 +241,9 @@ def _add_cut(found: Changes, workload: str, record: ChangeRecord, running: Runni
         # A container that is removed needs no request.
         is_cut = bool(container.new) and is_lower(amount, _request(container.old, resource))
     name = str(at(container.new).get("name"))
-    if is_cut and not running.have_at_most(record.versions[0], name, part, resource, amount):
+    if is_cut and not is_dumped and container.old:
+        found.shrunk.add(workload)
+    elif is_cut and is_dumped and not running.have_at_most(record.versions[0], name, part, resource, amount):
         cuts.setdefault(resource, set()).add(workload)
 
 

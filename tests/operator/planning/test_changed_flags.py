@@ -72,7 +72,7 @@ def test_a_simulated_flag_hides_no_other(folder, way):
     flags = ["--v=2", A, B, KNOWN, "--gpu-total=t4:0:0", "--new-thing", "hunter2"]
     changes, _ = with_flags(folder, flags, way)
     assert gaps(changes) == ["--cloud-provider", "--new-thing", "--gpu-total"]
-    assert not [path for path in (folder / "out").rglob("*.*") if "hunter2" in path.read_text()]
+    assert not [path for path in (folder / "out").rglob("*.*") if b"hunter2" in path.read_bytes()]
 
 
 @pytest.mark.parametrize(

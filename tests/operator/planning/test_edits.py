@@ -239,7 +239,7 @@ def test_the_diff_has_every_edit_and_the_results_no_secret(write, file, tmp_path
         "Scheduler default-scheduler": ("changed", [("LeastAllocated", "MostAllocated")]),
     }
     assert diff[0].bearing == "unknown"
-    assert not [path for path in (tmp_path / results).rglob("*.*") if "password" in path.read_text()]
+    assert not [path for path in (tmp_path / results).rglob("*.*") if "password" in path.read_text(errors="replace")]
 
 
 @pytest.mark.parametrize(

@@ -66,7 +66,7 @@ def test_an_older_recording_has_left_them_out(recorded, tmp_path):
 def test_a_prometheus_that_was_not_found_differs_from_one_that_was_not_wanted(recorded, tmp_path):
     without = replace(recorded, absence="there is none")
     assert levels_of(replace(without, wants_prometheus=True), tmp_path).cause == "no-prometheus"
-    assert levels_of(without, tmp_path) is None
+    assert levels_of(without, tmp_path).cause == "left-out"
 
 
 def test_a_window_of_two_weeks_with_one_day_of_data_does_not_stand_alone(recorded):

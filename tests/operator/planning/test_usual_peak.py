@@ -98,9 +98,9 @@ def test_a_window_stands_alone_if_the_user_says_so(at_peak, options):
     assert (is_clean(found), found.notes, found.coverage["proposed"].not_run) == (True, [], "left-out")
 
 
-def test_a_recording_without_levels_gets_a_note_and_no_objection(at_peak, tmp_path):
+def test_a_recording_without_levels_makes_a_cut_a_caution(at_peak, tmp_path):
     found = at_peak(shop().write(tmp_path / "old.stowplan", with_levels=False), "hpa/web:max=3")
-    assert ([note.code for note in found.notes], found.rulings, found.gaps) == (["no-levels"], [], {})
+    assert ([check.is_caution for check in found.records["proposed"]], found.rulings, found.gaps) == ([True], [], {})
 
 
 @pytest.mark.parametrize(("since", "kinds"), [(0, []), (END - 6 * DAY, ["price"])])
