@@ -49,7 +49,7 @@ def inferred(cluster, old, new, *others):
             pod_spec_in(entry.pair.new)["containers"][0]["resources"]["requests"]["memory"],
         )
         for entry in entries
-        if entry.inferred_from
+        if entry.origin
     }
 
 
@@ -87,9 +87,7 @@ def test_other_edits_of_a_group_are_left_to_a_reviewer(edit, reason):
 
 
 def carried_over(cluster, old, new):
-    return [
-        entry.change.name for entry in Diff({"": [old]}, {"": [new]}, cluster.objects).entries if entry.inferred_from
-    ]
+    return [entry.change.name for entry in Diff({"": [old]}, {"": [new]}, cluster.objects).entries if entry.origin]
 
 
 @pytest.mark.parametrize(
@@ -213,7 +211,7 @@ def test_pods_that_only_avoid_a_host_are_not_pinned(operator, is_pinned):
 def test_the_affinity_of_sessions_moves_no_pod(key, moves):
     new = edited(ORDERS, resources=LARGE, **{key: "other"})
     entries = Diff({"": [ORDERS]}, {"": [new]}, postgres().objects).entries
-    assert any(entry.inferred_from for entry in entries) != moves
+    assert any(entry.origin for entry in entries) != moves
 
 
 def test_a_resource_is_found_without_the_objects_between_it_and_its_pods():

@@ -1,0 +1,105 @@
+"""Decide which changes the manifests alone can clear, and which need a check of the cluster."""
+
+from __future__ import annotations
+
+import re
+from collections.abc import Iterable, Iterator
+from typing import TYPE_CHECKING, Final
+
+from stowplan_autoscaling.edits.edit import written_key
+from stowplan_autoscaling.inputs.keys import Key
+from stowplan_autoscaling.inputs.leaves import Leaf, Object
+from stowplan_autoscaling.loading.owners import at, entries, long_running, pod_spec_in, selects, template_in
+
+from .marks import depends_on_cluster, needs_webhooks
+from .references import needs_of
+from .risky_values import strategy_of
+
+if TYPE_CHECKING:
+    from .manifests import Entry
+    from .records import ChangeRecord
+    from .sync import Sync
+
+_OF_WEBHOOK_SERVERS: Final = re.compile(r"443\b|\b10250\b|webhook|admission")
+"""The API server calls a webhook over HTTPS, so its Service has such a port or name."""
+
+
+def needs_cluster_check(sync: Sync, changed: Iterable[Entry]) -> bool:
+    """Return whether a change that needs no run must not pass unless the cluster was read."""
+    deleted = (edit.latest for edit in sync.edits if edit.new is None)
+    if any(map(_may_serve_webhook, deleted)) or any(unmet_services(sync)):
+        return True
+    return any(_needs_check(sync, entry) for entry in changed if entry.is_checked)
+
+
+def unmet_services(sync: Sync) -> Iterator[tuple[Key, Key]]:
+    """Yield each webhook configuration with a Service that it newly names, and that no manifest has."""
+    for edit in sync.edits:
+        if edit.new and "webhooks" in edit.new:
+            known = needs_of(edit.old) if edit.old else []
+            for need in dict.fromkeys(needs_of(edit.new)):
+                if need not in known and not (sync.after.find(need.target) or sync.before.find(need.target)):
+                    yield edit.target, need.target
+
+
+def _may_serve_webhook(value: Object) -> bool:
+    name_and_ports = f"{written_key(value).name} {entries(at(value, 'spec'), 'ports')}"
+    return value["kind"] == "Service" and bool(_OF_WEBHOOK_SERVERS.search(name_and_ports))
+
+
+def _needs_check(sync: Sync, entry: Entry) -> bool:
+    value = entry.pair.latest
+    if value["kind"] == "ServiceAccount":
+        return not _is_given_up(sync, written_key(value))
+    if value["kind"] == "ScaledJob" and not strategy_of(value):
+        return True
+    return any(_is_open(sync, value, record) for record in entry.checked_records)
+
+
+def _is_open(sync: Sync, value: Object, record: ChangeRecord) -> bool:
+    if depends_on_cluster(record):
+        return needs_webhooks(record)
+    return not _is_satisfied(sync, value, record.leaf)
+
+
+def _is_satisfied(sync: Sync, value: Object, leaf: Leaf) -> bool:
+    """Return whether a changed field is a reference to something that the manifests have."""
+    namespace = written_key(value).namespace
+    if leaf.path.endswith((".serviceAccount", ".serviceAccountName")):
+        return leaf.new in {None, "default"} or bool(sync.after.find(Key("ServiceAccount", namespace, str(leaf.new))))
+    if leaf.path == "spec.triggers.authenticationRef.name":
+        named = [need.target for need in needs_of(value) if need.target.name == leaf.new]
+        return bool(named) and all(map(sync.after.find, named))
+    if leaf.path.endswith(".ports.name") and leaf.old is None:
+        return True
+    if not leaf.path.endswith((".ports.name", ".ports.targetPort")):
+        return False
+    neighbours = (other for other in sync.new if written_key(other).namespace in {"", namespace})
+    if value["kind"] == "Service":
+        served = [(value, workload) for workload in neighbours if _serves(value, workload)]
+    else:
+        served = [(service, value) for service in neighbours if _serves(service, value)]
+    return bool(served) and all(_has_target_ports(service, workload) for service, workload in served)
+
+
+def _is_given_up(sync: Sync, account: Key) -> bool:
+    """Return whether the change takes a ServiceAccount from its workloads, and no manifest names it any more."""
+
+    def names_it(workload: Object) -> bool:
+        pod = pod_spec_in(workload)
+        is_near = not account.namespace or written_key(workload).namespace in {"", account.namespace}
+        return is_near and account.name == (pod.get("serviceAccountName") or pod.get("serviceAccount"))
+
+    return any(map(names_it, sync.old)) and not any(map(names_it, sync.new))
+
+
+def _serves(service: Object, workload: Object) -> bool:
+    selector, labels = at(service, "spec", "selector"), at(template_in(workload), "metadata", "labels")
+    return service["kind"] == "Service" and bool(selector) and selects({"matchLabels": selector}, labels)
+
+
+def _has_target_ports(service: Object, workload: Object) -> bool:
+    containers = long_running(pod_spec_in(workload))
+    names = [port.get("name") for container in containers for port in entries(container, "ports")]
+    targets = [port.get("targetPort") for port in entries(at(service, "spec"), "ports")]
+    return all(target in names for target in targets if isinstance(target, str))

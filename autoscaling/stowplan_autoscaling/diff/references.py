@@ -1,0 +1,148 @@
+"""Find the ConfigMaps, Secrets and Services that a manifest needs, and the Secrets that it makes."""
+
+from __future__ import annotations
+
+from collections.abc import Iterator, Mapping
+from typing import Any, Final, NamedTuple
+
+from stowplan_autoscaling.edits.edit import written_key
+from stowplan_autoscaling.inputs.hooks import is_idle_hook
+from stowplan_autoscaling.inputs.keys import Key
+from stowplan_autoscaling.inputs.leaves import Object
+from stowplan_autoscaling.loading.owners import all_containers, at, dig, entries, pod_spec_in, template_in
+
+from .packaged import unfolded
+
+_KIND_BY_FIELD: Final = {
+    **dict.fromkeys(("configMap", "configMapRef", "configMapKeyRef", "configMapTargetRef"), "ConfigMap"),
+    **dict.fromkeys(("secret", "secretRef", "secretKeyRef", "secretTargetRef"), "Secret"),
+    **dict.fromkeys(("service", "services", "backendRefs", "to", "alternateBackends"), "Service"),
+    "authenticationRef": "TriggerAuthentication",
+}
+_REFERRERS: Final = ("ScaledObject", "TriggerAuthentication", "Ingress", "Route")
+"""The kinds that end like this have those fields in their spec. Workloads and webhooks have them too."""
+_ENDS_THE_NEED: Final = {"optional": True, "enabled": False, "failurePolicy": "Ignore", "weight": 0}
+"""One of these settings, in a reference or above it, makes its object dispensable."""
+_NO_NAMES: Final = frozenset({"key", "kind", "namespace", "type"})
+
+_MADE_SECRETS: Final[Mapping[str, str]] = {
+    "Certificate": "spec.secretName",
+    "ExternalSecret": "spec.target.name",
+    "Ingress": "spec.tls.secretName",
+    "OnePasswordItem": "metadata.name",
+    "SealedSecret": "metadata.name",
+    "SecretProviderClass": "spec.secretObjects.secretName",
+    "SopsSecret": "spec.secretTemplates.name",
+    **dict.fromkeys(("VaultDynamicSecret", "VaultPKISecret", "VaultStaticSecret"), "spec.destination.name"),
+}
+"""Where an object of each kind names the Secrets that it makes."""
+_ISSUERS: Final = frozenset({"cert-manager.io/issuer", "cert-manager.io/cluster-issuer", "kubernetes.io/tls-acme"})
+
+
+class Need(NamedTuple):
+    """An object that a manifest needs. `keys` are those that it reads from a ConfigMap or a Secret."""
+
+    target: Key
+    keys: tuple[str, ...] = ()
+
+
+def needs_of(value: Object) -> list[Need]:
+    """Return what a manifest needs. A target has no namespace if the manifest has none."""
+    kind, namespace = value["kind"], written_key(value).namespace
+    if is_idle_hook(dig(value, "metadata", "annotations")):
+        return []
+    if "webhooks" in value:
+        return needs_of_webhooks(entries(value, "webhooks"))
+    if template_in(value):
+        return list(_in_fields(_started_parts(value), "", namespace))
+    if kind.endswith(_REFERRERS):
+        return list(_in_fields(value.get("spec"), "", namespace))
+    if kind in _MADE_SECRETS:
+        return []
+    installs_into = dig(value, "spec", "targetNamespace") or dig(value, "spec", "destination", "namespace")
+    return list(_in_values(value.get("spec"), "", str(installs_into or namespace)))
+
+
+def needs_of_webhooks(webhooks: list[Object]) -> list[Need]:
+    """Return the Services of the webhooks that fail closed."""
+    return list(_in_fields(webhooks, "", ""))
+
+
+def secrets_made_by(value: Object) -> list[Key]:
+    """Return the Secrets that a controller makes from a manifest."""
+    kind, namespace, name = written_key(value)
+    if kind not in _MADE_SECRETS or creation_policy(value) in {"Merge", "None"}:
+        return []
+    if kind == "Ingress" and _ISSUERS.isdisjoint(at(value, "metadata", "annotations")):
+        return []
+    names = list(_texts_at(value, _MADE_SECRETS[kind].split(".")))
+    if kind == "ExternalSecret" and not names:
+        names = [name]
+    return [Key("Secret", namespace, made) for made in names]
+
+
+def creation_policy(value: Object) -> str:
+    """Return how an ExternalSecret treats its Secret."""
+    return str(dig(value, "spec", "target", "creationPolicy") or "Owner")
+
+
+def _started_parts(workload: Object) -> list[Any]:
+    """Return the parts of a workload that must resolve before its pods start."""
+    if workload["kind"] == "CronJob" and dig(workload, "spec", "suspend") is True:
+        return []
+    pod = pod_spec_in(workload)
+    containers = all_containers(pod)
+    mounted = [mount.get("name") for container in containers for mount in entries(container, "volumeMounts")]
+    # A kubelet sets up only the volumes that a container uses.
+    volumes = [volume for volume in entries(pod, "volumes") if volume.get("name") in mounted]
+    return [containers, volumes, dig(workload, "spec", "triggers")]
+
+
+def _is_needed(part: Object) -> bool:
+    return all(part.get(setting) != value for setting, value in _ENDS_THE_NEED.items())
+
+
+def _in_fields(part: Any, field: str, namespace: str) -> Iterator[Need]:
+    """Yield the references of a kind whose fields are known. `part` is the value of `field`."""
+    if isinstance(part, list):
+        for item in part:
+            yield from _in_fields(item, field, namespace)
+    elif isinstance(part, dict) and _is_needed(part):
+        name = part.get("name") or part.get("secretName")
+        if field in _KIND_BY_FIELD and name:
+            kind = str(part.get("kind") or _KIND_BY_FIELD[field])
+            its_namespace = "" if kind.startswith("Cluster") else str(part.get("namespace") or namespace)
+            keys = *_texts_at(part, ["key"]), *_texts_at(part, ["items", "key"])
+            yield Need(Key(kind, its_namespace, str(name)), keys)
+        for key, inner in part.items():
+            yield from _in_fields(inner, key, namespace)
+
+
+def _in_values(part: Any, field: str, namespace: str) -> Iterator[Need]:
+    """Yield each value of a release or a custom resource whose key, or the one above, speaks of its kind."""
+    if isinstance(part, str) or field == "parameters":
+        part = unfolded(part, field)
+    if isinstance(part, list):
+        for item in part:
+            yield from _in_values(item, field, namespace)
+    # An Ingress without its certificate serves a default one.
+    elif isinstance(part, dict) and _is_needed(part) and field != "tls":
+        for key, inner in part.items():
+            words = f"{field} {part.get('type') if key == 'name' else ''} {key}".lower()
+            # A kubelet goes on without a missing pull secret.
+            if key not in _NO_NAMES and "pull" not in words:
+                kinds = [kind for kind in ("ConfigMap", "Secret") if kind.lower() in words]
+                its_namespace = str(part.get("namespace") or namespace)
+                yield from (Need(Key(kind, its_namespace, name)) for kind in kinds for name in _texts_at(inner, []))
+            yield from _in_values(inner, str(key), namespace)
+
+
+def _texts_at(part: Any, path: list[str]) -> Iterator[str]:
+    """Yield the texts at a path, in every item of the lists on the way."""
+    if isinstance(part, list):
+        for item in part:
+            yield from _texts_at(item, path)
+    elif isinstance(part, dict) and path:
+        yield from _texts_at(part.get(path[0]), path[1:])
+    elif isinstance(part, str) and part and not path:
+        yield part

@@ -1,0 +1,69 @@
+"""Find the changes that hand replicas or objects to another controller, and may lose them on the way."""
+
+from __future__ import annotations
+
+from collections.abc import Iterator
+
+from stowplan_autoscaling.diff.sync import RELEASE_KINDS, Sync, is_exempt_from_pruning
+from stowplan_autoscaling.edits.edit import Identity, Object, written_key
+from stowplan_autoscaling.loading.owners import dig, image_names, template_in
+from stowplan_autoscaling.loading.workloads.managers import KEEPS_REPLICAS, KUSTOMIZATION, Manager, managers_of
+from stowplan_autoscaling.spec.errors import some_of
+from stowplan_autoscaling.spec.gaps import new_gap
+from stowplan_autoscaling.spec.recording import Gap
+
+
+def dropped_replicas(sync: Sync) -> Iterator[Gap]:
+    """Yield a gap for each autoscaled workload that loses spec.replicas, unless the cluster shows that it is safe."""
+    for edit in sync.edits:
+        is_dropped = dig(edit.old, "spec", "replicas") is not None and dig(edit.new, "spec", "replicas") is None
+        live = sync.live.get(edit.target)
+        if edit.new is None or not is_dropped or dig(live, "status", KEEPS_REPLICAS):
+            continue
+        replicas = dig(live, "spec", "replicas") or 0
+        if replicas > 1 and sync.is_scaled(edit.target):
+            reason = f"the apply may cut {edit.target} from {replicas:,} replicas to 1, until its autoscaler acts"
+            yield new_gap("replicas-dropped", reason, workloads=[str(edit.target.simulated)])
+
+
+def pruned_in_passing(sync: Sync) -> Iterator[Gap]:
+    """Yield a gap for each Flux Kustomization that goes, and may prune what another one is to take over."""
+    for edit in sync.edits:
+        key = edit.target
+        if Identity.of(edit.latest)[:2] != KUSTOMIZATION or key not in sync.pruned or not _prunes(edit.latest):
+            continue
+        manager = Manager(*KUSTOMIZATION, key.namespace, key.name)
+        applied = (value for value in sync.old if manager in managers_of(value) and not is_exempt_from_pruning(value))
+        vital = (written_key(value) for value in applied if _holds_pods_or_data(value))
+        if moved := [str(own) for own in vital if own in sync.after.suppliers]:
+            yield new_gap("pruned-in-passing", f"Flux may prune {some_of(moved, 2)} as it deletes {key}")
+
+
+def absent_keda(sync: Sync) -> Iterator[Gap]:
+    """Yield a gap if a ScaledObject takes the place of an HPA, and neither the cluster nor Git shows KEDA."""
+    added = [edit.target for edit in sync.edits if edit.old is None and edit.target.kind == "ScaledObject"]
+    if not added or all(key.kind != "HorizontalPodAutoscaler" for key in sync.pruned):
+        return
+    is_in_use = any(value["kind"] in {"ScaledObject", "ScaledJob"} for value in (*sync.cluster, *sync.old))
+    if not is_in_use and not any(map(_installs_keda, (*sync.cluster, *sync.new))):
+        yield new_gap("controller-absent", f"{added[0]} replaces an HPA, and the cluster shows no KEDA")
+
+
+def _prunes(kustomization: Object) -> bool:
+    """Return whether Flux deletes what a Kustomization has applied when that is deleted."""
+    if dig(kustomization, "spec", "suspend") is True:
+        return False
+    policy = dig(kustomization, "spec", "deletionPolicy") or "MirrorPrune"
+    if policy == "MirrorPrune":
+        return dig(kustomization, "spec", "prune") is True
+    return bool(policy != "Orphan")
+
+
+def _holds_pods_or_data(value: Object) -> bool:
+    return bool(template_in(value)) or value["kind"] in {*RELEASE_KINDS, "PersistentVolumeClaim", "Namespace"}
+
+
+def _installs_keda(value: Object) -> bool:
+    if value["kind"] in RELEASE_KINDS:
+        return "keda" in written_key(value).name
+    return any("keda" in image for image in image_names(template_in(value)))
