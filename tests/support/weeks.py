@@ -77,6 +77,11 @@ class TwoWeeks:
         self.record(Signal.CPU, cpu, since, **labels)
         return self
 
+    def without(self, word):
+        """Drop the series of each signal that has a word in its name, such as MEMORY."""
+        self._series = [row for row in self._series if word not in row[0].name]
+        return self
+
     def _history(self, length):
         history = History(start=END - length, end=END, step=300, coarse_step=900, rate_window=300)
         signals, (first, last) = {}, self._hole

@@ -91,9 +91,10 @@ def test_the_running_jobs_that_keda_would_delete_are_named(write, new, active, i
     owner = {"apiVersion": "keda.sh/v1alpha1", "kind": "ScaledJob", "name": "convert", "uid": "u1", "controller": True}
     running = job("convert-a") | {"status": {"active": active}}
     running["metadata"]["ownerReferences"] = [owner]
-    outcome = proposed(write([scaled_job(), running], [scaled_job()], [new])).outcome
-    reasons = " ".join(why for effect in outcome.side_effects for why in effect.ruling.why)
-    assert ("convert-a" in reasons, "gradual" in reasons, outcome.word != "No harm found") == (is_deleted,) * 3
+    report = plan(*write([scaled_job(), running], [scaled_job()], [new]), seeds=1)
+    reasons = " ".join(f"{harm.why} {harm.fix}" for harm in report.review.findings)
+    is_harm = report.candidates[1].outcome.word == "Harm"
+    assert ("convert-a" in reasons, "gradual" in reasons, is_harm) == (is_deleted,) * 3
 
 
 @pytest.mark.slow

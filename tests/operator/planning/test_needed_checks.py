@@ -123,7 +123,7 @@ def test_forbidden_cron_jobs_block_a_lower_quota_and_not_a_higher_limit(tmp_path
     [
         (True, {"serviceAccountName": "other"}, 3, "Not evaluated: the cluster could not be read"),
         (True, {}, 0, "No harm found"),
-        (False, {"serviceAccountName": "other"}, 0, "Only the manifests were compared"),
+        (False, {"serviceAccountName": "other"}, 3, "Not evaluated: the cluster could not be read"),
     ],
 )
 def test_a_cluster_that_cannot_be_read_passes_no_static_check(tmp_path, monkeypatch, is_named, pod, code, said):
@@ -194,7 +194,7 @@ def test_usage_is_missing_if_over_a_fifth_of_the_ready_pods_report_none(
 def test_a_short_history_is_not_recorded_as_a_check_of_the_peak(tmp_path, replicas, is_cut):
     recording = TwoWeeks(days=3).app("web", 0.2, pods=3).write(tmp_path / "day.stowplan")
     options = "--snapshot", recording, "--results", tmp_path / "out", "--seeds=1", "--no-report", "-j1", "-ojson"
-    answer = json.loads(invoke("plan", "--quick", *options, f"--set=deploy/web:replicas={replicas}", GATE).stdout)
+    answer = json.loads(invoke("plan", "--quick", *options, f"--set=deploy/web:replicas={replicas}").stdout)
     (peak,) = (check for check in answer["candidates"][1]["outcome"]["checks"] if check["name"] == "peak")
     assert (peak["result"], peak["isCaution"]) == ("not-run", is_cut)
     assert "only 3 days" in peak["reason"]

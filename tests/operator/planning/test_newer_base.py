@@ -196,28 +196,38 @@ def test_the_replicas_of_git_do_not_count_if_the_history_reached_them(tmp_path, 
 @pytest.mark.parametrize(
     ("limit", "is_readable", "said"),
     [
-        ("1Gi", True, "Caution: the next sync would lower the memory limit of Deployment shop/web from 2Gi to 1Gi"),
+        ("1Gi", True, "Harm: the next sync would lower the memory limit of Deployment shop/web from 2Gi to 1Gi"),
         ("1600Mi", True, "No harm found"),
         ("2048Mi", True, "No harm found"),
         ("1Gi", False, "No harm found"),
     ],
 )
 @pytest.mark.parametrize("release", [{"image": "web:2"}, {"env": [{"name": "COLOR", "value": "red"}]}])
-def test_a_release_is_a_caution_if_it_sets_a_limit_back_below_the_usage(tmp_path, release, limit, is_readable, said):
+def test_a_release_is_harm_if_it_sets_a_limit_back_below_the_usage(tmp_path, release, limit, is_readable, said):
     weeks = TwoWeeks().app("web", 0.2, memory=on_weekdays(1500 * MIB, 300 * MIB), limits={"memory": "2Gi"})
     in_git = {"resources": {"limits": {"memory": limit}}}
     recording, old, new = commit(tmp_path, weeks, in_git, in_git | release)
     if not is_readable:
         (tmp_path / "day.stowplan").write_text("{")
     options = "--snapshot", recording, "--results", tmp_path / "out", "--no-report", "--fail-on=harm,not-evaluated"
-    text = " ".join(invoke("plan", "--base", old, "-f", new, *options).stdout.split())
+    is_harm = said.startswith("Harm")
+    text = " ".join(invoke("plan", "--base", old, "-f", new, *options, code=3 if is_harm else 0).stdout.split())
     assert text.startswith(said)
-    assert ("Next: set the memory limit of app to 2Gi in the manifest" in text) == said.startswith("Caution")
+    assert ("Set the memory limit of app to 2Gi in the manifest" in text) == is_harm
+
+
+@pytest.mark.parametrize(("option", "code"), [("--quick", 3), ("--no-peak", 0)])
+def test_a_limit_that_a_release_sets_back_does_not_pass_a_gate_without_usage(tmp_path, option, code):
+    in_git = {"resources": {"limits": {"memory": "1Gi"}}}
+    weeks = TwoWeeks().app("web", 0.2, limits={"memory": "2Gi"})
+    recording, old, new = commit(tmp_path, weeks, in_git, in_git | {"image": "web:2"})
+    options = "--snapshot", recording, "--no-prometheus", "--results", tmp_path / "out", "--no-report", option
+    invoke("plan", "--base", old, "-f", new, *options, "--fail-on=harm,not-evaluated", code=code)
 
 
 def test_a_release_reads_no_usage_if_git_has_the_limit_of_the_cluster():
     live, manifest = (sized(WEB, limits={"memory": limit}) for limit in ("1Gi", "1024Mi"))
-    assert list(reverted_limits(live, manifest, recorded=None)) == []
+    assert not reverted_limits([(live, manifest)], recorded=None, needs_usage=True).gaps
 
 
 def test_a_hot_fix_that_is_written_into_git_passes_and_costs_nothing(write):

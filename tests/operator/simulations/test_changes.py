@@ -28,6 +28,7 @@ from stowplan_operator.handlers.transitions import happenings
 from stowplan_operator.planning import statuses_of
 from stowplan_operator.resources.simulation import SimulationStatus
 from stowplan_operator.simulations.messages import Outcome, Trial
+from support.drill_clusters import Cluster
 from support.four_ways import manifests, options_by_way, write_cluster
 from support.sweeps import sampled
 from support.undo_records import SMALLER_REQUEST
@@ -228,6 +229,16 @@ def test_drills_run_on_the_change(run):
     assert outcome.message.startswith("Harm: shop/web would be down for ")
     assert "The change makes 1 drill worse." in outcome.message
     assert (outcome.summary["outcome"], outcome.summary["failedOn"]) == ("Harm", ["harm"])
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize(("live", "expected"), [({}, "NotEvaluated"), ({"peak": False}, "NoHarm")])
+def test_a_live_cut_without_a_history_passes_only_if_the_window_is_accepted(run, tmp_path, live, expected):
+    Cluster(3).deployment("web", 3).hpa("web", 3, "100m", 40).write(tmp_path)
+    spec = {"duration": "10m", "seeds": 1, "run": {"live": live}, "change": {"set": ["hpa/web:max=5"]}}
+    summary = run(spec, tmp_path / "cluster.json").summary
+    assert summary["outcome"] == expected
+    assert ("spec.run.live.peak: false" in json.dumps(summary)) == (not live)
 
 
 def test_a_candidate_keeps_its_null_on_a_live_cluster(run, tmp_path):
