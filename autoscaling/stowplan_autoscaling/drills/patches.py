@@ -5,11 +5,11 @@ from __future__ import annotations
 from collections import defaultdict
 from collections.abc import Sequence
 from pathlib import PurePosixPath
-from typing import Final
+from typing import Any, Final
 
 from msgspec.structs import replace
 
-from stowplan_autoscaling.edits.candidate import object_of
+from stowplan_autoscaling.edits.candidate import candidate_patches, object_of
 from stowplan_autoscaling.edits.component import NODES_FILE, NODES_NOTE, commented, components_of
 from stowplan_autoscaling.edits.edit import ObjectEdit
 from stowplan_autoscaling.edits.fields import combined, fields_of, shown_field
@@ -23,7 +23,7 @@ from stowplan_autoscaling.spec.merging import merged
 
 from .result import DrillReport, DrillResult, WrittenFixes
 
-_HEADER: Final = "Each drill ran with its own fixes. `stowplan drill --patch` of this folder runs all of them together."
+_HEADER: Final = "The drills confirmed these fixes. `stowplan drill --patch` of this folder runs every drill with them."
 
 
 def write_fixes(
@@ -33,7 +33,7 @@ def write_fixes(
     drills = [drill for drill in report.drills if drill.candidate == candidate]
     folder, undo = (str(PurePosixPath(root, name)) for root in (PATCHES_FOLDER, UNDO_FOLDER))
     edits, nodes = [], []
-    for edit in combined(edit for drill in drills for edit in _edits_of(drill, origins)):
+    for edit in _all_edits(drills, origins):
         if edit.old is None and edit.target.kind == "Node":
             nodes.append(edit.new)
         else:
@@ -67,6 +67,18 @@ def write_fixes(
         candidate=candidate, folder=folder, undo=undo, edits=lines, by_hand=tuple(by_hand), outline=_outline(edits)
     )
     return replace(report, patches=(*report.patches, written))
+
+
+def written_changes(drills: Sequence[DrillResult], origins: Origins) -> list[dict[str, Any]]:
+    """Return the changes of a trial that has the confirmed fixes of all drills, as `write_fixes` writes them."""
+    edits = _all_edits(drills, origins)
+    written = {"patches": candidate_patches(edits), "objects": [edit.new for edit in edits if edit.old is None]}
+    confirmed = (fix for drill in drills for fix in drill.fixes if fix.confirmed)
+    return [written, *({"spec": fix.change["spec"]} for fix in confirmed if "spec" in fix.change)]
+
+
+def _all_edits(drills: Sequence[DrillResult], origins: Origins) -> list[ObjectEdit]:
+    return combined(edit for drill in drills for edit in _edits_of(drill, origins))
 
 
 def _edits_of(drill: DrillResult, origins: Origins) -> list[ObjectEdit]:

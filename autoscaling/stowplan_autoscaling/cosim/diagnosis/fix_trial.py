@@ -128,9 +128,10 @@ class FixTrial:
                 cluster.grow(
                     group.latest["origin"]["name"], at(group.new, "spec")["min"] - at(group.old, "spec")["min"]
                 )
+            # Each pod of a StatefulSet keeps its volumes. Without a rollout, those that run are not replaced.
+            replaced = pods if edit else [pod for pod in pods if not pod.spec.node_name]
             for number in range(min(rollout.pods + remedy.spare_pods, _MOST_PODS)):
-                # Each pod of a StatefulSet keeps its volumes.
-                pod = _numbered(sample, number, pods[-1 - number] if number < len(pods) else sample)
+                pod = _numbered(sample, number, replaced[-1 - number] if number < len(replaced) else sample)
                 while not cluster.place(pod):
                     if not old or rollout.available is None or len(old) + number <= rollout.available:
                         return False

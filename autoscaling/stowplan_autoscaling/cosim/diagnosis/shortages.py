@@ -96,6 +96,8 @@ class Shortages:
             return cause, assembly.world.recorder.clues.warning_of(life.key)
         if found is None or found.rule == "no-node":
             found = present
+        if found.rule == "spread-sold-out" and reason_has(present.rule, Trait.NEEDS_MORE_NODES):
+            present = found
         return REASONS[present.rule].shortage, reason_clause(found.evidence)
 
     def reason(self, name: str, cause: str, lives: Sequence[PodLife]) -> Evidence:
@@ -115,6 +117,9 @@ class Shortages:
         if pinned := pinning(pod, left):
             return pinned.evidence
         found = self._now().on_present_nodes(pod)
+        if found and reason_has(found.rule, Trait.NEEDS_MORE_NODES):
+            # A rule may keep the node autoscaler from adding the room that the present nodes lack.
+            found = self._now().why_pending(name, pod)
         return found.evidence if found and reason_has(found.rule, Trait.POD_RULE) else {}
 
 
