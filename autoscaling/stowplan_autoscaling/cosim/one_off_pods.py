@@ -160,7 +160,7 @@ class OneOffPods:
     def _follow(self, attempt: Attempt, life: PodLife, pod: ClusterPod) -> None:
         """Create the successor of a pod that did not finish, if it gets one."""
         kernel, run, retries = self._world.kernel, replace(attempt.run, node=""), attempt.retries
-        if attempt.is_service or not self._world.has_begun:
+        if attempt.is_service or not self._world.counts_end(life.end):
             if life.ready is not None:
                 run = replace(run, seconds=run.seconds - (kernel.now - life.ready) / SECOND)
         elif has_started(life, pod):

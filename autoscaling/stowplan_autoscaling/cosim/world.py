@@ -46,6 +46,13 @@ class World:
         """Return whether the run has begun. Before that, workloads come up and nothing is recorded."""
         return self.kernel.now >= self.start
 
+    def counts_end(self, end: str) -> bool:
+        """Return whether a pod that ends now, in this way, counts in the results.
+
+        A change of a real cluster is applied while the run settles, so the pods that it preempts then are lost too.
+        """
+        return self.has_begun or (end == "Preempted" and self.spec.recording is not None)
+
     def since_start(self, time: int) -> float:
         """Convert a time of the virtual clock to seconds since the start."""
         return (time - self.start) / SECOND

@@ -27,6 +27,7 @@ from stowplan_autoscaling.results.supply_findings import STUCK
 from stowplan_scheduler.names import ZONE_LABEL
 from stowplan_scheduler.objects import key_of
 
+from .obstacles import owner_name
 from .redundancy import Redundancy
 
 if TYPE_CHECKING:
@@ -202,12 +203,13 @@ class Availability:
 
     def _check(self, workload: Workload, life: PodLife | None) -> None:
         """Begin or end an outage. `life` is the pod that has just stopped or begun to serve."""
-        if not self._has_started:
-            return
         seconds, outage = self._world.seconds, self._open.get(workload)
-        peers = self._needs.get(workload.name, ONE_POD).peers
-        self._redundancy.check(workload.name, peers, self._needed(workload), seconds)
-        self._track_zero(workload)
+        if self._has_started:
+            peers = self._needs.get(workload.name, ONE_POD).peers
+            self._redundancy.check(workload.name, peers, self._needed(workload), seconds)
+            self._track_zero(workload)
+        elif outage is None and not (life and life.end and self._world.counts_end(life.end)):
+            return
         is_down = self.is_down(workload)
         if is_down and outage is None:
             outage = Outage(begin=seconds, replicas=self.wanted(workload) or 0, is_cold_start=life is None)
@@ -239,7 +241,8 @@ class Availability:
         if not self._faults.is_alive(node) or life.end == "NodeLost":
             return "node-lost", ""
         if life.end == "Preempted":
-            return "preemption", ""
+            preemptions = self._clues.preempted.get(owner_name(life))
+            return "preemption", preemptions[-1].by if preemptions else ""
         if self._world.server.find("Node", node) is None or (life.end and (life.was_deleted or is_gone)):
             return self._clues.drained_for.get(node, "node-lost"), ""
         if life.end:

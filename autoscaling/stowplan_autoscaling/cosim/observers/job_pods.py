@@ -70,7 +70,7 @@ class JobPods:
                 self._unreplaced.pop(new.owner_uid, None)
         elif life.key in self._active and (new is None or has_ended(life, new)):
             del self._active[life.key]
-            if self._world.has_begun:
+            if self._world.counts_end(life.end):
                 self._note_times(life)
                 self._note_end(life, new or old)
 
