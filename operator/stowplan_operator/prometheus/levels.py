@@ -14,6 +14,7 @@ from .client import Client
 from .endpoint import PrometheusError
 from .lookback import _LookbackQueries, _queries, _Reader
 from .queries import _CONTAINERS, _MEMORY, _ONE_OFF, _OWNED, _OWNER, _union
+from .reading import state_window
 
 _COARSE_STEP: Final = 3 * STEP
 _REPLICAS: Final = (Signal.DEPLOYMENT_REPLICAS, Signal.STATEFULSET_REPLICAS, Signal.ROLLOUT_REPLICAS)
@@ -98,7 +99,8 @@ def read_weeks(
     Without `with_load`, only the nodes are read. They only price the week, so they are left out if a query fails.
     """
     end, scrape = window.end, window.scrape_interval
-    rate_window, glance = max(STEP + scrape, 3 * scrape), max(scrape, _MINUTE) + _MINUTE // 4
+    rate_window = max(STEP + scrape, 3 * scrape)
+    glance = max(max(scrape, _MINUTE) + _MINUTE // 4, state_window(client, window.start, end, labels))
     has_owners = _queries(client, labels, window.start, end).has_owners
     whole = _LevelQueries(labels, has_owners=has_owners)
     # With an end between two steps, each series would come in two parts.
