@@ -60,9 +60,8 @@ class NewScalings:
             self._out.gap("new-metric-unknown", reason, error.remedy, new.target)
 
     def _add(self, new: NewMetric, own: Scaling) -> None:
-        if new.lacks_address:
-            problem = "its trigger has no address, so KEDA cannot build it"
-            raise UnfittedError(problem, "give the trigger its address, or an authenticationRef that has it")
+        if new.refusal:
+            raise UnfittedError(f"its trigger has {new.refusal.fault}, so KEDA cannot build it", new.refusal.fix)
         if new.unread_field:
             problem = f"its trigger has {new.unread_field}, which may select other data than this Prometheus has"
             raise UnfittedError(problem, f"if the data is the same, plan it without {new.unread_field}")

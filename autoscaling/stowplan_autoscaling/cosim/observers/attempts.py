@@ -66,6 +66,7 @@ class Attempts:
         """Handle an effect that the scheduler requests."""
         if isinstance(effect, AttemptFailed):
             self._note_failure(effect)
+            self._world.recorder.lacked_room()
         elif isinstance(effect, DeleteVictim):
             self._removed(effect)
         listener = self._listeners.get(type(effect))

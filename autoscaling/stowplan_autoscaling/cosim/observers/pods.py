@@ -276,6 +276,7 @@ class PodBook:
     def _evicted(self, life: PodLife) -> None:
         """Note an API-initiated eviction. DaemonSet and static pods leave with their node and are not counted."""
         life.end = EVICTED
+        self._world.recorder.lacked_room()
         if self._world.has_begun and not life.is_own:
             self._world.recorder.count("evictions", "" if life.workload is None else life.workload.name)
 

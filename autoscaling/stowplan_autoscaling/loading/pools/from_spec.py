@@ -26,7 +26,7 @@ from stowplan_scheduler.quantity import parse_quantity
 from .group_edits import edit_of, is_edited, is_outdated, with_outdated_nodes
 from .group_kubelets import with_kubelet
 from .instance_types import InstanceTypes, NodeClass, unknown_type
-from .members import completed, members_of, offering_of
+from .members import completed, members_of, offering_of, outlived_labels
 
 KARPENTER_ZONE: Final = "zone-a"
 """Of machines of a pool without zones: Karpenter knows no machine without one."""
@@ -58,6 +58,7 @@ def pool_of(
     _check_engine(pool, spec, field)
     _check_durations(pool, field)
     of_types = {key for name in types.names for key in types.labels(name)} if members else set()
+    of_types.update(outlived_labels(members.values(), _chosen(pool, types, field)))
     made = _pool(completed(pool, members.values(), of_types), spec, types, members, field)
     before, changes = made.spec, []
     for index, change in enumerate(pool.changes):

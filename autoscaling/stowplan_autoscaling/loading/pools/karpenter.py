@@ -37,7 +37,7 @@ from .from_spec import given_nodes, machines_of
 from .group_edits import OUTDATED, has_raised_pod_limit
 from .instance_types import InstanceTypes, NodeClass
 from .karpenter_flags import KarpenterFlags
-from .members import completed, members_of
+from .members import completed, members_of, outlived_labels
 from .node_classes import class_of
 from .reservations import with_reservations, with_reserved_nodes
 from .selection import ZONE_ID, allowed_types, allowed_zones, is_about_types, satisfies, unchecked_labels
@@ -228,6 +228,7 @@ class KarpenterPools:
         )
         not_shared = {*wanted.keys, *before.metadata.labels, *(each.key for each in before.spec.requirements)}
         not_shared |= {key for each in allowed.values() for key in each}
+        not_shared.update(outlived_labels(members.values(), allowed))
         spec = completed(spec, members.values(), not_shared)
         names = wanted.get(keys.INSTANCE_TYPE)
         machines = machines_of(

@@ -8,7 +8,7 @@ from typing import Final, NamedTuple
 from stowplan_autoscaling.inputs.errors import shown
 from stowplan_autoscaling.inputs.image_tags import release_of_image
 from stowplan_autoscaling.keda.objects import ScaleTrigger
-from stowplan_autoscaling.keda.refusals import NEWEST_RELEASE, NO_ADDRESS, NO_TARGET, Refusal, lacks_address, refusal_of
+from stowplan_autoscaling.keda.refusals import NEWEST_RELEASE, NO_TARGET, Refusal, cannot_connect, refusal_of
 from stowplan_autoscaling.keda.triggers import is_unknown_scaler
 from stowplan_autoscaling.loading.changed_fields import workload_of
 from stowplan_autoscaling.loading.manifests import Manifest
@@ -63,7 +63,7 @@ def _has_hidden_value(trigger: ScaleTrigger) -> bool:
 def addressed_scalers(objects: Iterable[Manifest]) -> set[tuple[str, str]]:
     """Return the workload and the type of each trigger that does not lack its address."""
     triggers = ((manifest, trigger) for manifest in objects for trigger in _triggers(manifest))
-    return {(workload_of(manifest), trigger.type) for manifest, trigger in triggers if not lacks_address(trigger)}
+    return {(workload_of(manifest), trigger.type) for manifest, trigger in triggers if not cannot_connect(trigger)}
 
 
 def broken_triggers(
@@ -76,8 +76,8 @@ def broken_triggers(
         refusal = refusal_of(trigger, releases)
         if not refusal and needs_targets and trigger.type in NO_TARGET.scalers and NO_TARGET.applies(trigger):
             refusal = NO_TARGET
-        if not refusal and lacks_address(trigger) and (workload_of(manifest), trigger.type) in addressed:
-            refusal = NO_ADDRESS
+        if not refusal and (workload_of(manifest), trigger.type) in addressed:
+            refusal = cannot_connect(trigger)
         if refusal and not (refusal.field and _has_hidden_value(trigger)):
             yield BrokenTrigger(position, trigger.type, refusal)
 
