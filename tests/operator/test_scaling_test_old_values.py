@@ -183,10 +183,15 @@ def test_a_subquery_without_a_step_after_the_last_scrape_warns(url):
     assert "may have seen old values: a range of" in warning
 
 
-def test_a_pass_names_each_selector_that_never_had_a_series(url):
-    status, _, warnings = check(url, {"query": 'max(calm{pod="wbe"} or pending{a="b"} or calm)', "atMost": 2})
-    assert status == "passed"
-    assert warnings == [
-        f'"it" passed, but {selector} never had a series. Check its name and its labels'
-        for selector in ('calm{pod="wbe"}', 'pending{a="b"}')
-    ]
+@pytest.mark.parametrize(
+    ("expectation", "status"),
+    [
+        ({"query": 'sum(calm{pod="wbe"}) or vector(0)'}, "error"),
+        ({"query": 'sum(calm{pod="wbe"}) or vector(0)', "throughout": "step", "for": "10s"}, "error"),
+        ({"query": 'sum(calm{pod="wbe"}) or vector(0)', "mayBeAbsent": True}, "passed"),
+        ({"query": 'max(calm{pod="wbe"} or calm)'}, "passed"),
+        ({"query": "sum(long_gone) or vector(0)"}, "passed"),
+    ],
+)
+def test_a_pass_does_not_rest_on_a_selector_that_never_had_a_series(url, expectation, status):
+    assert check(url, {"atMost": 2, **expectation})[0] == status

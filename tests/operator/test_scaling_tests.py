@@ -15,6 +15,7 @@ from stowplan_operator.scaling_tests.cluster import ChangeError
 from stowplan_operator.scaling_tests.junit import junit_xml
 from stowplan_operator.scaling_tests.running import Case, Status, Surroundings, run_steps
 from stowplan_operator.scaling_tests.scrapes import Freshness
+from stowplan_operator.scaling_tests.selectors import selectors_without_series
 from stowplan_operator.scaling_tests.spec import read_test
 
 CONFIG_MAP = {"apiVersion": "v1", "kind": "ConfigMap", "metadata": {"name": "load"}}
@@ -181,15 +182,47 @@ def test_a_ceiling_that_was_not_watched_to_the_end_does_not_pass(tmp_path):
     assert (first.status, first.values) == (Status.FAILED, "last none, range 1")
 
 
-def test_an_expectation_that_lapses_still_passes_with_a_warning(tmp_path):
-    warnings = []
-    cases = run(tmp_path, growing, until(3, name="budget", atMost=2), on_warning=warnings.append)
-    assert outcomes(cases) == [("passed", 0), ("passed", 20)]
-    (warning,) = warnings
-    assert warning.startswith('"budget" passed, but no longer holds at the end of step s0: expected at most 2, got 3')
-    shown = [element.text for element in fromstring(junit_xml("t", cases, 20, warnings)).iter("system-out")]
-    assert shown == ["last 1, range 1", "last 3, range 1 to 3", warning]
-    assert outcomes(run(tmp_path, growing, until(3, atMost=3))) == outcomes(cases)
+def test_an_expectation_that_lapses_fails_unless_once_is_enough(tmp_path):
+    lapsed, other = run(tmp_path, growing, until(3, atMost=2))
+    assert outcomes([lapsed, other]) == [("failed", 20), ("passed", 20)]
+    assert lapsed.message.startswith("it held, but not at the end of its step: expected at most 2, got 3")
+    for mended in ({"atMost": 2, "once": True}, {"atMost": 3}):
+        assert outcomes(run(tmp_path, growing, until(3, **mended))) == [("passed", 0), ("passed", 20)]
+
+
+def test_a_junit_report_has_the_values_and_the_warnings(tmp_path):
+    cases = run(tmp_path, growing, until(3, atMost=3))
+    shown = [element.text for element in fromstring(junit_xml("t", cases, 20, ["a doubt"])).iter("system-out")]
+    assert shown == ["last 1, range 1", "last 3, range 1 to 3", "a doubt"]
+
+
+def test_once_excludes_throughout(tmp_path):
+    with pytest.raises(InputError, match="once excludes throughout"):
+        read_test(written(tmp_path, expecting(once=True, throughout="step")))
+
+
+@pytest.mark.parametrize(
+    ("query", "missing"),
+    [
+        ("sum(gone) or vector(0)", ["gone"]),
+        ("there + (sum(rate(gone[1m])) or vector(0))", ["gone"]),
+        ("gone or lost or vector(0)", ["gone", "lost"]),
+        ("(gone unless there) or vector(0)", ["gone"]),
+        ("absent(lost) * (sum(gone) or vector(0))", ["gone"]),
+        ("(absent_members > 0) or vector(0)", ["absent_members"]),
+        ("sum(gone offset 1m) or vector(0)", ["gone"]),
+        ("absent(gone)", []),
+        ("absent_over_time(gone[5m])", []),
+        ("absent(gone) or gone == 0", []),
+        ("there unless on (pod) gone", []),
+        ("gone or there", []),
+        ("sum(there or gone) or vector(0)", []),
+        ("vector(1)", []),
+    ],
+)
+def test_a_selector_may_lack_series_only_where_the_query_allows_it(query, missing):
+    found = selectors_without_series(query, lambda selector: selector.name == "there")
+    assert list(map(str, found)) == missing
 
 
 CHANGE = {"apply": [CONFIG_MAP]}

@@ -311,3 +311,13 @@ def test_a_late_container_is_no_wait_if_the_history_lacks_the_time_of_binding(tm
     story.gpu_node("gpu-0", 0, 1500)
     story.pod("train-1", "gpu-0", 300, 600, 1400, gpus=1)
     assert read_incidents(story.plan(tmp_path).first.source) == ()
+
+
+@pytest.mark.parametrize(("recorded", "resources"), [(0.5, {"requests": {"cpu": "1"}}), (2, None)])
+def test_a_sibling_lends_its_pod_level_requests_unless_the_containers_had_more(tmp_path, recorded, resources):
+    story = Story()
+    story.pod("train-1", "node-0", 200, 200, 320, cpu=recorded)
+    story.pod("train-2", "", 900, cpu=0.5)
+    story.cluster.objects[-1]["spec"]["resources"] = {"requests": {"cpu": "1"}}
+    *_, deleted = story.plan(tmp_path).first.timeline.pods["train"]
+    assert deleted.value["spec"].get("resources") == resources

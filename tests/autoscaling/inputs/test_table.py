@@ -136,3 +136,9 @@ def test_a_size_takes_its_unit_from_the_cell_then_the_header_then_the_caller():
     found = table("name,size (GiB),other\na,1 MiB,1\nb,2,1\n")
     sizes = [in_bytes(found.amount(row, column), "kB") for row in found.rows for column in (1, 2)]
     assert sizes == [2**20, 1000, 2**31, 1000]
+
+
+@pytest.mark.parametrize(("header", "currency"), [("size €", "EUR"), ("£ size", "GBP"), ("size", "")])
+def test_a_currency_sign_in_a_header_needs_no_brackets(header, currency):
+    found = table(f"name,{header}\na,2\n")
+    assert found.amount(found.rows[0], found.column("size")).currency == currency

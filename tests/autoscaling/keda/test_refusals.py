@@ -3,8 +3,8 @@
 import pytest
 
 from stowplan_autoscaling.keda.objects import ScaleTrigger
-from stowplan_autoscaling.keda.refusals import lacks_address, refusal_of
-from stowplan_autoscaling.keda.triggers import is_unknown_scaler
+from stowplan_autoscaling.keda.refusals import cannot_connect, refusal_of
+from stowplan_autoscaling.keda.triggers import is_default, is_unknown_scaler
 
 RELEASES = range(15, 22)
 LAG, EVEN = "limitToPartitionsWithLag", "ensureEvenDistributionOfPartitions"
@@ -80,22 +80,35 @@ def test_of_several_operators_all_must_refuse_it():
 
 
 @pytest.mark.parametrize(
-    ("scaler", "key"),
+    ("scaler", "keys", "fault", "fault_with_authentication"),
     [
-        ("rabbitmq", "host"),
-        ("rabbitmq", "hostFromEnv"),
-        ("kafka", "bootstrapServers"),
-        ("apache-kafka", "bootstrapServersFromEnv"),
-        ("redis", "address"),
-        ("redis-cluster", "hostsFromEnv"),
-        ("redis-sentinel-streams", "addresses"),
-        ("prometheus", "serverAddress"),
+        ("rabbitmq", "", "no host", None),
+        ("rabbitmq", "hostFromEnv", None, None),
+        ("kafka", "", "no bootstrapServers", "no bootstrapServers"),
+        ("apache-kafka", "bootstrapServersFromEnv", None, None),
+        ("redis", "address", None, None),
+        ("redis-cluster", "hostsFromEnv", "no port", None),
+        ("redis-cluster", "hostsFromEnv ports", None, None),
+        ("redis-sentinel-streams", "addresses", "no stream", "no stream"),
+        ("prometheus", "serverAddressFromEnv", "no serverAddress", "no serverAddress"),
+        ("prometheus", "serverAddress", None, None),
+        ("aws-sqs-queue", "identityOwner awsRegionFromEnv", "no awsRegion", None),
+        ("aws-sqs-queue", "awsRegion", "no credentials", None),
+        ("aws-sqs-queue", "awsRegion awsAccessKeyIDFromEnv", None, None),
+        ("cron", "", None, None),
     ],
 )
-def test_an_address_comes_from_the_metadata_or_an_authentication(scaler, key):
-    assert lacks_address(trigger_of(scaler, {key: ""}))
-    assert not lacks_address(trigger_of(scaler, {key: "redacted"}))
-    assert not lacks_address(ScaleTrigger(type=scaler, authentication_ref={"name": "broker"}))
+def test_a_scaler_takes_each_setting_only_from_its_own_sources(scaler, keys, fault, fault_with_authentication):
+    metadata = dict.fromkeys(keys.split(), "redacted")
+    for reference, expected in (({}, fault), ({"name": "broker"}, fault_with_authentication)):
+        refusal = cannot_connect(ScaleTrigger(type=scaler, metadata=metadata, authentication_ref=reference))
+        assert (refusal and refusal.fault) == expected
+
+
+def test_a_default_belongs_to_its_scaler():
+    assert is_default("kafka", "excludePersistentLag", "False")
+    assert not is_default("kafka", "excludePersistentLag", "true")
+    assert not is_default("pulsar", "excludePersistentLag", "false")
 
 
 def test_neither_a_scaler_of_keda_nor_a_typo_is_unknown():

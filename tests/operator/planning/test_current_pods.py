@@ -266,3 +266,43 @@ def test_a_new_taint_is_no_certain_harm_beside_an_edit_of_the_policy_that_adds_t
     change = "--base", file_of("old.json", pool, policy), "-f", file_of("new.json", new_pool, new_policy)
     found, text = plan(cluster, "--quick", *change)
     assert (found.split(",")[0], text.startswith("Harm")) == (verdict, verdict == "harm"), text
+
+
+@pytest.mark.parametrize(
+    ("value", "replicas", "beside", "verdict"),
+    [
+        (1000, 4, "", "pass"),
+        (1000, 40, "", "not-evaluated"),
+        (-20, 4, "", "not-evaluated"),
+        (1000, 4, "deleted", "not-evaluated"),
+        (1000, 4, "quota", "not-evaluated"),
+    ],
+)
+def test_a_priority_class_of_some_pods_matters_only_if_it_can_keep_one_from_running(value, replicas, beside, verdict):
+    cluster = Teams(3, 0).deployment("web", 3).admit("web", {"spec": {"priorityClassName": "apps"}}, slice(1))
+    priority = stored("PriorityClass", "apps", {}, namespace="", apiVersion="scheduling.k8s.io/v1", value=value)
+    priority = cluster.add(merged(priority, {"spec": None}))
+    if beside == "quota":
+        scope = {"matchExpressions": [{"scopeName": "PriorityClass", "operator": "In", "values": ["apps"]}]}
+        cluster.add(stored("ResourceQuota", "apps", {"hard": {"pods": "1"}, "scopeSelector": scope}, apiVersion="v1"))
+    web = cluster.named("Deployment", "web")
+    base = file_of("old.json", web, *[priority] * (beside == "deleted"))
+    new = file_of("new.json", merged(web, {"spec": {"replicas": replicas}}))
+    found, text = plan(cluster, "--quick", "--base", base, "-f", new)
+    assert found == verdict, text
+
+
+def test_pods_whose_controller_is_a_service_come_back():
+    cluster = Teams(3, 0)
+    service = cluster.add(stored("Service", "team", {"selector": {"app": "vcluster"}}, apiVersion="v1"))
+    for number, node in enumerate(cluster.nodes):
+        cluster.pod(f"web-{number}-x-team", template("web"), service, node)
+    assert "failed" not in drill(cluster, "upgrade")[0]
+
+
+@pytest.mark.parametrize(("name", "verdict"), [("infer", "not-evaluated"), ("web", "pass")])
+def test_kueue_gates_the_replicas_of_a_deployment_with_its_label(name, verdict):
+    cluster = Teams(3, 0).deployment("web", 2).deployment("infer", 2)
+    cluster.write_down("infer", {"metadata": {"labels": {"kueue.x-k8s.io/queue-name": "team"}}})
+    found, text = plan(cluster, "--quick", "--set", f"deploy/{name}:replicas=3")
+    assert found == verdict, text

@@ -188,3 +188,24 @@ def test_an_answer_about_harm_names_the_sidecar_and_the_missing_autoscaler(repli
     assert found == verdict, text
     assert "get proxy injected" in text
     assert ("No node autoscaler is known" in text) == (verdict == "harm"), text
+
+
+@pytest.mark.parametrize(
+    ("agent", "value", "cpu", "verdict"),
+    [
+        ("java", "true", "50m", "pass"),
+        ("java", "true", "64", "harm"),
+        ("python", "true", "50m", "not-evaluated"),
+        ("java", "other/agent", "50m", "not-evaluated"),
+    ],
+)
+def test_a_neighbour_with_the_same_annotation_shows_what_an_unknown_injector_adds(agent, value, cpu, verdict):
+    key = "instrumentation.opentelemetry.io/inject-"
+    dump = cluster()
+    (pod,) = dump.running(marked(workload("Deployment", "traced", 1), {"annotations": {f"{key}java": "true"}}))
+    pod["spec"]["initContainers"] = [{"name": "agent", "image": "agent:1", "resources": {"requests": {"cpu": cpu}}}]
+    old = workload("Deployment", "web", 2)
+    dump.running(deepcopy(old))
+    new = marked(deepcopy(old), {"annotations": {f"{key}{agent}": value}})
+    found, text = plan(dump, "--quick", "--base", file_of("old.json", old), "-f", file_of("new.json", new))
+    assert found == verdict, text

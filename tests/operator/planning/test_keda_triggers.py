@@ -11,7 +11,7 @@ from stowplan_autoscaling.experiment import LocalExecutor
 from stowplan_autoscaling.experiment.wording.answer import answer_of
 from stowplan_autoscaling.inputs.errors import InputError
 from stowplan_autoscaling.keda.objects import ScaleTrigger
-from stowplan_autoscaling.keda.refusals import lacks_address, refusal_of
+from stowplan_autoscaling.keda.refusals import cannot_connect, refusal_of
 from stowplan_autoscaling.loading.dumps.rebuilding import replicas_of
 from stowplan_autoscaling.loading.load import load_simulation
 from stowplan_operator.planning import Inputs, Proposal, plan
@@ -69,8 +69,8 @@ def word(report):
         ([], [scaled_job(rabbit(host="amqp://me:hush@broker", useRegex="true"))], "useRegex over AMQP"),
         ([keda("v2.17.2-1"), scaled_object(OLD_CPU)], [keda("2.18.0@sha256:00")], "which KEDA 2.18 removed"),
         ([keda("2.21.2")], [scaled_object(OLD_CPU)], "ScaledObject default/web would stop scaling"),
-        ([scaled_object(IN_SECRET)], [scaled_object(rabbit())], "[0] (rabbitmq): it has no address"),
-        ([scaled_job(rabbit(hostFromEnv="HOST"))], [scaled_job(rabbit())], "it has no address"),
+        ([scaled_object(IN_SECRET)], [scaled_object(rabbit())], "[0] (rabbitmq): it has no host"),
+        ([scaled_job(rabbit(hostFromEnv="HOST"))], [scaled_job(rabbit())], "it has no host"),
         ([keda("2.15.1"), scaled_object(OLD_CPU)], [scaled_object(CPU | OLD_CPU)], "[0] (cpu): it has both"),
         ([scaled_object(OLD_CPU)], [scaled_object(OLD_CPU | {"metadata": {"value": "60"}})], "no valid metricType"),
         (
@@ -176,7 +176,7 @@ def test_an_anonymous_snapshot_keeps_healthy_triggers_healthy():
     kept = Anonymizer().object(redact(deepcopy(scaled_object(*triggers))))
     for trigger in msgspec.convert(kept["spec"]["triggers"], list[ScaleTrigger]):
         assert not refusal_of(trigger, [17])
-        assert not lacks_address(trigger)
+        assert not cannot_connect(trigger)
 
 
 def test_an_anonymous_snapshot_shows_what_an_upgrade_breaks_but_no_token(planned):
@@ -195,3 +195,13 @@ def test_a_paused_workload_with_a_broken_trigger_is_not_raised_to_its_minimum(pl
     planned([keda("2.18.0"), paused], [workload(cpu="1100m")])
     (web,) = (found for found in load_simulation("out/simulation.yaml").of("Deployment") if found.name == "web")
     assert replicas_of(web) == 1
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize(
+    ("settings", "is_named"),
+    [({"pageSize": "100", "useRegex": "false"}, False), ({"pageSize": "5"}, True)],
+)
+def test_a_field_that_is_added_with_its_default_is_no_gap(planned, settings, is_named):
+    report = planned([scaled_object(rabbit(host="amqp://a"))], [scaled_object(rabbit(host="amqp://a", **settings))])
+    assert any(gap.code == "field-not-simulated" for gap in report.coverage.gaps) == is_named

@@ -5,6 +5,7 @@ import json
 
 import pytest
 
+from stowplan_autoscaling.ecosystem.clouds import gcp
 from stowplan_autoscaling.ecosystem.clouds.azure import most_disks
 from stowplan_autoscaling.inputs.shapes import WITHHELD, checksum
 from stowplan_operator.snapshot.redaction import redact
@@ -383,3 +384,56 @@ def test_prefix_delegation_alone_is_a_harmless_release(tmp_path):
     patch["spec"] = {"template": {"spec": {"containers": [container]}}}
     (tmp_path / "cni.json").write_text(json.dumps(patch))
     assert answer(tmp_path, crowded(), "", "--patch", tmp_path / "cni.json").startswith("No harm found")
+
+
+@pytest.mark.parametrize(
+    ("machine_type", "disks"),
+    [
+        ("n4d-standard-8", 15),
+        ("n4d-highmem-96", 31),
+        ("n4a-standard-16", 31),
+        ("c4n-standard-4", 15),
+        ("c4n-standard-192-metal", 31),
+        ("c3-standard-192-metal", 15),
+        ("e4-medium", 7),
+        ("m4-megamem-28", 31),
+        ("x4-megamem-960-metal", 39),
+        ("c4-standard-96", None),
+        ("n2-standard-4", None),
+    ],
+)
+def test_a_google_type_takes_the_disks_of_the_csi_drivers_table(machine_type, disks):
+    assert gcp.most_disks(machine_type) == disks
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize(("limit", "fits"), [(15, True), (13, False)])
+def test_a_limit_that_is_the_drivers_own_figure_is_no_setting(tmp_path, limit, fits):
+    cluster = with_disks(cluster_of(GKE, "n4-standard-8"), [0, 1] * 10)
+    for name in (node["metadata"]["name"] for node in cluster.of("Node")):
+        drivers = [{"name": GCE_DISK, "nodeID": name, "allocatable": {"count": limit}}]
+        cluster.add(stored("CSINode", name, {"drivers": drivers}, namespace="") | {"apiVersion": "storage.k8s.io/v1"})
+    text = answer(tmp_path, cluster, "main:instanceTypes=n4-standard-16 main:max=1")
+    assert ("exceed max volume count" in text) != fits
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize(
+    ("old", "settings", "fits"),
+    [
+        ("g4dn.xlarge", "main:instanceTypes=g5.xlarge", False),
+        ("g4dn.xlarge", "main:instanceTypes=g4dn.2xlarge", True),
+        (
+            "g5.xlarge",
+            "main:max=0 t4:instanceTypes=g4dn.xlarge t4:size=2 t4:labels=nvidia.com/gpu.product=Tesla-T4",
+            True,
+        ),
+        ("Standard_NC4as_T4_v3", "main:instanceTypes=Standard_NC8as_T4_v3", True),
+    ],
+)
+def test_the_label_of_a_card_does_not_outlive_its_series(tmp_path, old, settings, fits):
+    card = {"nvidia.com/gpu.product": "Tesla-T4"}
+    cluster = cluster_of(EKS if "." in old else AKS, old, **card)
+    cluster.stateful_set("infer", [0, 1], cpu="50m", nodeSelector=card)
+    text = answer(tmp_path, cluster, settings)
+    assert is_harmless(text) == fits, text

@@ -425,3 +425,12 @@ def test_the_status_of_a_simulation_speaks_of_the_resource(tmp_path):
     assert "events-broker-0" in meaning
     assert status["outcome"] == "Harm"
     assert "StatefulSet" not in json.dumps(status)
+
+
+@pytest.mark.parametrize(("blocks", "is_matched"), [(("db", "agent"), True), (("db",), False)])
+def test_a_name_decides_between_equal_containers_that_each_have_a_block(blocks, is_matched):
+    old = resource("Mongo", "orders", containers=[{"name": name, "resources": SMALL} for name in blocks])
+    both = {"containers": [container("db", SMALL), container("agent", SMALL)]}
+    cluster = OperatedCluster().stateful_set("orders", 3, old, SMALL, pod=both)
+    found = inferred(cluster, old, edited(old, containers__0__resources=LARGE))
+    assert found == {"orders": (3, "3Gi")} if is_matched else "cannot be matched" in found

@@ -47,8 +47,9 @@ def sources(tmp_path_factory):
         of = {"topic": "events", "partition": partition}
         cluster.series("kafka_consumergroup_lag", backlog / 4, consumergroup="worker", **of)
         cluster.series("kafka_topic_partition_current_offset", published / 4, **of)
-    cluster.series("jobs", backlog, cluster="other")
-    cluster.series("jobs_total", published, cluster="other")
+    for name, factor in (("", 1), ("other", 10)):
+        cluster.series("jobs", factor * backlog, cluster=name)
+        cluster.series("jobs_total", factor * published, cluster=name)
     add_queue(cluster, "mail", *add_worker(cluster, "mailer", rabbitmq("mail"), 11))
     cluster.add(scaled_object("batch", rabbitmq("exports"), jobTargetRef={}) | {"kind": "ScaledJob"})
     add_queue(cluster, "exports", 2 * backlog, 2 * published)
@@ -139,8 +140,8 @@ def test_a_rate_is_replayed_for_this_cluster_and_its_query_is_not_stored(sources
         ("api", promql(RATE[:-1]), "not valid PromQL"),
         ("api", promql(" + ".join([RATE] * 170)), "over 500 characters"),
         ("api", promql(RATE, customHeaders="X-Scope-OrgID=b"), "has customHeaders"),
-        ("api", promql(RATE, serverAddress=""), "has no address"),
-        ("worker", rabbitmq("orders", hostFromEnv=""), "has no address"),
+        ("api", promql(RATE, serverAddress=""), "has no serverAddress"),
+        ("worker", rabbitmq("orders", hostFromEnv=""), "has no host"),
         ("api", rabbitmq("orders"), "the CPU of Deployment shop/worker follows"),
         ("worker", rabbitmq("mail"), "Deployment shop/mailer scales on the same queue"),
         ("worker", rabbitmq("exports"), "ScaledJob shop/batch scales on the same queue"),

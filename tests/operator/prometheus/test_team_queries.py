@@ -36,16 +36,29 @@ def facts(found):
     ("options", "asked"),
     [
         ({"is_operator": True}, ['sum(jobs{cluster="prod"}\n)']),
-        ({}, ['sum(jobs{cluster="prod"}\n)', "sum(jobs\n)"]),
+        ({}, ['sum(jobs{cluster="prod"}\n)', 'sum(jobs{cluster=""}\n)']),
         ({"is_operator": True, "live": ["jobs"]}, ["sum(jobs\n)"]),
         ({"labels": {}}, ["sum(jobs\n)"]),
     ],
     ids=["operator", "command line", "of a live object", "without labels"],
 )
-def test_only_the_operator_never_runs_a_new_annotation_as_written(options, asked):
+def test_a_new_annotation_reads_only_this_cluster_or_series_of_none(options, asked):
     store = Store()
     teams(store, **options).of_annotations({"backlog": "jobs"})
     assert store.asked == asked
+
+
+@pytest.mark.parametrize(
+    ("query", "sign"), [('jobs{cluster="us"}', "other_cluster"), ("info(jobs)", "unconfined"), ("jobs{", "malformed")]
+)
+def test_a_refused_annotation_does_not_run(query, sign):
+    store = Store()
+    assert facts(teams(store).of_annotations({"backlog": query})) == [sign]
+    assert store.asked == []
+
+
+def test_a_query_that_names_this_cluster_is_not_blamed_for_naming_another():
+    assert teams(Store()).of_annotations({"backlog": 'jobs{cluster="prod"}'}) == []
 
 
 def test_a_trigger_never_runs_as_written_in_a_shared_store():
@@ -92,6 +105,9 @@ def test_a_class_of_characters_is_no_subquery():
         ("sum(increase(jobs[5m]))", "not_per_second"),
         ('jobs_total{queue="mail"}', "not_per_second"),
         ("increase(a_total[1m]) + increase(b_total[1m])", "not_per_second"),
+        ("rate(jobs_total[1m]) * 60", "not_per_second"),
+        ("(60) * sum(queue:jobs:rate1m)", "not_per_second"),
+        ("rate(jobs_total[1m]) * 60 / 60", "arrivals"),
         ("increase(jobs_total[5m]) / 300", "arrivals"),
         ("increase(jobs_total[10s]) * 0.1", "arrivals"),
         ("rate(jobs_total[1m]) or 0 * jobs_total", "arrivals"),
