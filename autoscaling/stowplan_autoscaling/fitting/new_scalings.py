@@ -130,7 +130,7 @@ class NewScalings:
         if cause := refusal_among(facts):
             raise UnfittedError(*cause)
         if not facts.keys() >= new.queries.keys():
-            remedy = "try the query in this Prometheus, for this window"
+            remedy = "try the query in this Prometheus, for this window and with this cluster's labels, if it has any"
             raise UnfittedError("its query failed or returned nothing", remedy)
         return facts
 
