@@ -5058,6 +5058,12 @@ spec:
                         description: 'With a duration of 24h or more, also judge changes and drills at the usual peak of the
                           last 14 days. Default: true.'
                         type: boolean
+                      minHistory:
+                        description: 'Under spec.change.failOn, a cut is not evaluated with less history than this. Default:
+                          168h.'
+                        type: string
+                        maxLength: 64
+                        pattern: ^(0|(([0-9]+(\.[0-9]*)?|\.[0-9]+)(h|ms|us|µs|μs|ns|m|s))+)$
                   drills:
                     description: Drills to run on the baseline, and on spec.change, as `stowplan drill` does.
                     type: array
