@@ -10,7 +10,7 @@ from click.testing import CliRunner
 from stowplan_operator.cli import cli
 from support.commands import invoke
 from support.drill_clusters import Cluster
-from support.eks_dump import stored, template
+from support.eks_dump import autoscaler, stored, template
 from support.priced_clusters import plan
 from support.sweeps import sampled
 from support.syncs import bound_claim, commit, in_git, manifest, reading, webhooks
@@ -94,6 +94,17 @@ def test_a_deleted_daemon_set_needs_no_service_account(tmp_path):
     for name in ("web", "default"):
         cluster.add(stored("ServiceAccount", name, {}) | {"apiVersion": "v1"}).pop("spec")
     old = [SETTINGS, ACCOUNT, in_git(cluster.of("DaemonSet")[0])]
+    assert "No harm found" in plan(tmp_path, cluster, *commit(tmp_path, old, [SETTINGS]), GATE)
+
+
+@pytest.mark.slow
+def test_a_deleted_workload_needs_no_history_of_its_autoscaler(tmp_path):
+    cluster = Cluster(2).deployment("web", 1).deployment("api", 1)
+    target = {"type": "Value", "value": "1"}
+    hpa = cluster.add(
+        autoscaler("web", 1, metric={"type": "External", "external": {"metric": {"name": "up"}, "target": target}})
+    )
+    old = [SETTINGS, in_git(cluster.of("Deployment")[0]), in_git(hpa)]
     assert "No harm found" in plan(tmp_path, cluster, *commit(tmp_path, old, [SETTINGS]), GATE)
 
 
