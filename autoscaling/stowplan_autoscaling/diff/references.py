@@ -15,7 +15,7 @@ from .packaged import unfolded
 
 _KIND_BY_FIELD: Final = {
     **dict.fromkeys(("configMap", "configMapRef", "configMapKeyRef", "configMapTargetRef"), "ConfigMap"),
-    **dict.fromkeys(("secret", "secretRef", "secretKeyRef", "secretTargetRef"), "Secret"),
+    **dict.fromkeys(("secret", "secretRef", "secretKeyRef", "secretTargetRef", "imagePullSecrets"), "Secret"),
     **dict.fromkeys(("service", "services", "backendRefs", "to", "alternateBackends"), "Service"),
     "authenticationRef": "TriggerAuthentication",
 }
@@ -24,6 +24,10 @@ _REFERRERS: Final = ("ScaledObject", "TriggerAuthentication", "Ingress", "Route"
 _ENDS_THE_NEED: Final = {"optional": True, "enabled": False, "failurePolicy": "Ignore", "weight": 0}
 """One of these settings, in a reference or above it, makes its object dispensable."""
 _NO_NAMES: Final = frozenset({"key", "kind", "namespace", "type"})
+_SOURCES: Final = frozenset({"valuesFrom", "substituteFrom"})
+"""The entries of these lists have their kind beside their name."""
+_READ_BY_FLUX: Final = frozenset({"valuesFrom", "postBuild", "decryption", "kubeConfig"})
+"""Flux looks for what these fields name beside the object itself, and not in its target namespace."""
 
 _MADE_SECRETS: Final[Mapping[str, str]] = {
     "Certificate": "spec.secretName",
@@ -55,12 +59,17 @@ def needs_of(value: Object) -> list[Need]:
         return needs_of_webhooks(entries(value, "webhooks"))
     if template_in(value):
         return list(_in_fields(_started_parts(value), "", namespace))
+    if kind == "ServiceAccount":
+        return list(_in_fields(value.get("imagePullSecrets"), "imagePullSecrets", namespace))
     if kind.endswith(_REFERRERS):
         return list(_in_fields(value.get("spec"), "", namespace))
     if kind in _MADE_SECRETS:
         return []
-    installs_into = dig(value, "spec", "targetNamespace") or dig(value, "spec", "destination", "namespace")
-    return list(_in_values(value.get("spec"), "", str(installs_into or namespace)))
+    spec = at(value, "spec")
+    installs_into = str(spec.get("targetNamespace") or dig(spec, "destination", "namespace") or namespace)
+    own = {field: part for field, part in spec.items() if field in _READ_BY_FLUX}
+    installed = {field: part for field, part in spec.items() if field not in own}
+    return [*_in_values(own, "", namespace), *_in_values(installed, "", installs_into)]
 
 
 def needs_of_webhooks(webhooks: list[Object]) -> list[Need]:
@@ -95,7 +104,8 @@ def _started_parts(workload: Object) -> list[Any]:
     mounted = [mount.get("name") for container in containers for mount in entries(container, "volumeMounts")]
     # A kubelet sets up only the volumes that a container uses.
     volumes = [volume for volume in entries(pod, "volumes") if volume.get("name") in mounted]
-    return [containers, volumes, dig(workload, "spec", "triggers")]
+    pull_secrets = {"imagePullSecrets": pod.get("imagePullSecrets")}
+    return [containers, volumes, pull_secrets, dig(workload, "spec", "triggers")]
 
 
 def _is_needed(part: Object) -> bool:
@@ -127,9 +137,10 @@ def _in_values(part: Any, field: str, namespace: str) -> Iterator[Need]:
             yield from _in_values(item, field, namespace)
     # An Ingress without its certificate serves a default one.
     elif isinstance(part, dict) and _is_needed(part) and field != "tls":
+        stated_kind = part.get("kind" if field in _SOURCES else "type")
         for key, inner in part.items():
-            words = f"{field} {part.get('type') if key == 'name' else ''} {key}".lower()
-            # A kubelet goes on without a missing pull secret.
+            words = f"{field} {stated_kind if key == 'name' else ''} {key}".lower()
+            # Values do not show whether any pod gets a pull secret.
             if key not in _NO_NAMES and "pull" not in words:
                 kinds = [kind for kind in ("ConfigMap", "Secret") if kind.lower() in words]
                 its_namespace = str(part.get("namespace") or namespace)

@@ -43,6 +43,16 @@ def route(kind, version, **spec):
     return manifest(kind, "web", version, spec=spec)
 
 
+def pulling():
+    web = reading()
+    web["spec"]["template"]["spec"]["imagePullSecrets"] = [{"name": "keys"}]
+    return web
+
+
+def kustomization(**spec):
+    return manifest("Kustomization", "apps", "kustomize.toolkit.fluxcd.io/v1", spec=spec)
+
+
 def external_secret(**target):
     return manifest("ExternalSecret", "keys", "external-secrets.io/v1", spec={"target": target})
 
@@ -66,7 +76,12 @@ def live(value):
         (SETTINGS, reading("StatefulSet", volume={"projected": {"sources": [MOUNT]}})),
         (SETTINGS, reading("DaemonSet", env=[{"name": "A", "valueFrom": {"configMapKeyRef": {"name": "settings"}}}])),
         (KEYS, reading(volume={"secret": {"secretName": "keys"}})),
+        (KEYS, pulling()),
+        (KEYS, manifest("ServiceAccount", "web", imagePullSecrets=[{"name": "keys"}])),
         (KEYS, release(auth={"existingSecret": "keys"})),
+        (KEYS, release() | {"spec": {"targetNamespace": "other", "valuesFrom": [{"kind": "Secret", "name": "keys"}]}}),
+        (KEYS, kustomization(postBuild={"substituteFrom": [{"kind": "Secret", "name": "keys"}]})),
+        (KEYS, kustomization(targetNamespace="other", decryption={"secretRef": {"name": "keys"}})),
         (SETTINGS, release(persistence={"files": {"type": "configMap", "name": "settings"}})),
         (KEYS, manifest("Application", "a", "argoproj.io/v1alpha1", "argocd", spec={
             "destination": {"namespace": "shop"}, "source": {"helm": {"values": "auth:\n  existingSecret: keys\n"}},
@@ -98,6 +113,9 @@ def test_an_object_that_is_still_needed_may_go_only_with_its_referrer(deleted, r
         (manifest("ConfigMap", "settings", namespace="other"), reading(volume=MOUNT)),
         (KEYS, release(auth={"enabled": False, "existingSecret": "keys"})),
         (KEYS, release(imagePullSecrets=[{"name": "keys"}], tls=[{"secretName": "keys"}])),
+        (KEYS, kustomization(postBuild={"substituteFrom": [{"kind": "Secret", "name": "keys", "optional": True}]})),
+        (KEYS, kustomization(patches=[{"target": {"kind": "Secret", "name": "keys"}}])),
+        (KEYS, manifest("ServiceAccount", "web", secrets=[{"name": "keys"}])),
         (KEYS, release(secretKeyRef={"name": "other", "key": "keys"})),
         (SERVICE, route("HTTPRoute", "gateway.networking.k8s.io/v1", rules=[
             {"backendRefs": [{"name": "web", "weight": 0}]},
@@ -115,9 +133,13 @@ def test_a_workload_at_zero_needs_its_objects_if_something_scales_it():
 
 
 @pytest.mark.parametrize(("key", "expected"), [("level", "object-removed"), ("mode", PASS)])
-def test_a_deleted_key_blocks_only_those_who_read_it(key, expected):
-    web = reading(env=[{"name": "A", "valueFrom": {"configMapKeyRef": {"name": "settings", "key": key}}}])
-    assert outcome([SETTINGS, web], [SETTINGS | {"data": {"mode": "slow"}}, web]) == expected
+@pytest.mark.parametrize(("old", "new"), [("settings", "settings"), ("settings-7g2h5k9m4t", "settings-8b4c6d2f5g")])
+def test_a_deleted_key_blocks_only_those_who_read_it(old, new, key, expected):
+    def side(settings, name):
+        web = reading(env=[{"name": "A", "valueFrom": {"configMapKeyRef": {"name": name, "key": key}}}])
+        return [renamed(settings, name), web]
+
+    assert outcome(side(SETTINGS, old), side(SETTINGS | {"data": {"mode": "slow"}}, new)) == expected
 
 
 def test_a_reference_must_follow_the_suffix_of_kustomize():

@@ -29,18 +29,17 @@ def lost_objects(sync: Sync, candidate: str) -> Checked:
     """Return harm for each reference that keeps the old name of a renamed object, and a gap for any other loss."""
     harms, reasons = [], []
     for source, need, target in _unmet_needs(sync):
-        supplier = sync.before.suppliers[target]
-        if sync.after.find(need.target):
+        if target in sync.after.suppliers:
             keys = some_of(sorted(_lost_keys(sync, target).intersection(need.keys)))
             reasons.append(f"{source} needs {keys} of {target}, which the change deletes")
         elif twin := _twin_of(sync, target):
             clauses = f"{source} would lack {target}", f"the change renames it to {twin.name}, but not its reference"
             fix = f"replace {target.name} by {twin.name} in {source}"
             harms.append(stated_check(candidate, LOSS, str(source.simulated), clauses, Finding(fix=fix)))
-        elif written_key(supplier) == target:
+        elif (supplier := written_key(sync.before.suppliers[target])) == target:
             reasons.append(f"{source} needs {target}, which the change deletes")
         else:
-            reasons.append(f"{source} needs {target}, which {written_key(supplier)} would no longer make")
+            reasons.append(f"{source} needs {target}, which {supplier} would no longer make")
     return Checked(harms=harms, gaps=[new_gap("object-removed", reason) for reason in dict.fromkeys(reasons)])
 
 
@@ -59,17 +58,18 @@ def lost_webhook_servers(sync: Sync) -> Iterator[Gap]:
 
 def _unmet_needs(sync: Sync) -> Iterator[tuple[Key, Need, Key]]:
     """Yield each new manifest with each need that only the old ones meet, and with the object that met it."""
-    reduced = {key for key in sync.before.suppliers if key not in sync.after.suppliers or _lost_keys(sync, key)}
-    for manifest in sync.new if reduced else ():
+    before, after = sync.before.suppliers, sync.after.suppliers
+    if before.keys() <= after.keys() and not any(_lost_keys(sync, key) for key in after):
+        return
+    for manifest in sync.new:
         source, unmet = written_key(manifest), {}
         for need in needs_of(manifest):
-            target = sync.before.find(need.target)
-            if target is None or target not in reduced:
-                continue
-            if sync.after.find(need.target):
-                is_met = _lost_keys(sync, target).isdisjoint(need.keys)
-            else:
+            if target := sync.after.find(need.target):
+                is_met = not need.keys or _lost_keys(sync, target).isdisjoint(need.keys)
+            elif target := sync.before.find(need.target):
                 is_met = _stays(sync, target, source)
+            else:
+                continue
             if not is_met and _may_start(sync, manifest):
                 unmet[target] = need
         yield from ((source, need, target) for target, need in unmet.items())
@@ -77,8 +77,8 @@ def _unmet_needs(sync: Sync) -> Iterator[tuple[Key, Need, Key]]:
 
 def _lost_keys(sync: Sync, key: Key) -> set[str]:
     """Return the keys that a ConfigMap or a Secret loses. Those that a maker will give it are not known."""
-    old, new = sync.before.suppliers[key], sync.after.suppliers.get(key)
-    if new is None or new["kind"] != key.kind:
+    old, new = sync.before.version_of(key), sync.after.suppliers[key]
+    if new["kind"] != key.kind:
         return set()
     had, has = ({name for field in _WITH_KEYS for name in at(value, field)} for value in (old, new))
     return had - has
