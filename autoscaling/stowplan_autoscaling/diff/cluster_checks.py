@@ -74,11 +74,10 @@ def _is_satisfied(sync: Sync, value: Object, leaf: Leaf) -> bool:
         return True
     if not leaf.path.endswith((".ports.name", ".ports.targetPort")):
         return False
-    neighbours = (other for other in sync.new if written_key(other).namespace in {"", namespace})
     if value["kind"] == "Service":
-        served = [(value, workload) for workload in neighbours if _serves(value, workload)]
+        served = [(value, workload) for workload in sync.after.workloads if _serves(value, workload)]
     else:
-        served = [(service, value) for service in neighbours if _serves(service, value)]
+        served = [(service, value) for service in sync.after.services if _serves(service, value)]
     return bool(served) and all(_has_target_ports(service, workload) for service, workload in served)
 
 
@@ -87,15 +86,21 @@ def _is_given_up(sync: Sync, account: Key) -> bool:
 
     def names_it(workload: Object) -> bool:
         pod = pod_spec_in(workload)
-        is_near = not account.namespace or written_key(workload).namespace in {"", account.namespace}
-        return is_near and account.name == (pod.get("serviceAccountName") or pod.get("serviceAccount"))
+        is_named = account.name == (pod.get("serviceAccountName") or pod.get("serviceAccount"))
+        return is_named and _are_near(account, written_key(workload))
 
-    return any(map(names_it, sync.old)) and not any(map(names_it, sync.new))
+    return any(map(names_it, sync.before.workloads)) and not any(map(names_it, sync.after.workloads))
+
+
+def _are_near(one: Key, other: Key) -> bool:
+    """Return whether two manifests may be in one namespace."""
+    return not one.namespace or other.namespace in {"", one.namespace}
 
 
 def _serves(service: Object, workload: Object) -> bool:
     selector, labels = at(service, "spec", "selector"), at(template_in(workload), "metadata", "labels")
-    return service["kind"] == "Service" and bool(selector) and selects({"matchLabels": selector}, labels)
+    is_selected = bool(selector) and selects({"matchLabels": selector}, labels)
+    return is_selected and _are_near(written_key(service), written_key(workload))
 
 
 def _has_target_ports(service: Object, workload: Object) -> bool:
