@@ -31,6 +31,7 @@ _READ_BY_FLUX: Final = frozenset({"valuesFrom", "postBuild", "decryption", "kube
 
 _MADE_SECRETS: Final[Mapping[str, str]] = {
     "Certificate": "spec.secretName",
+    "ClusterExternalSecret": "spec.externalSecretSpec.target.name",
     "ExternalSecret": "spec.target.name",
     "Ingress": "spec.tls.secretName",
     "OnePasswordItem": "metadata.name",
@@ -85,14 +86,27 @@ def secrets_made_by(value: Object) -> list[Key]:
     if kind == "Ingress" and _ISSUERS.isdisjoint(at(value, "metadata", "annotations")):
         return []
     names = list(_texts_at(value, _MADE_SECRETS[kind].split(".")))
-    if kind == "ExternalSecret" and not names:
-        names = [name]
+    if kind.endswith("ExternalSecret") and not names:
+        names = [str(dig(value, "spec", "externalSecretName") or name)]
     return [Key("Secret", namespace, made) for made in names]
 
 
 def creation_policy(value: Object) -> str:
     """Return how an ExternalSecret treats its Secret."""
-    return str(dig(value, "spec", "target", "creationPolicy") or "Owner")
+    spec = at(value, "spec", "externalSecretSpec") or at(value, "spec")
+    return str(dig(spec, "target", "creationPolicy") or "Owner")
+
+
+def keys_given_by(value: Object) -> set[str] | None:
+    """Return the keys of a ConfigMap, a Secret or what a maker makes, or None if the manifest does not list them."""
+    kind, spec = value["kind"], at(value, "spec")
+    if kind in {"ConfigMap", "Secret"}:
+        return {*at(value, "data"), *at(value, "binaryData"), *at(value, "stringData")}
+    if kind == "SealedSecret":
+        return {*at(spec, "encryptedData"), *at(spec, "template", "data")}
+    if kind == "ExternalSecret" and not spec.get("dataFrom") and not dig(spec, "target", "template"):
+        return set(_texts_at(spec, ["data", "secretKey"])) or None
+    return None
 
 
 def _started_parts(workload: Object) -> list[Any]:

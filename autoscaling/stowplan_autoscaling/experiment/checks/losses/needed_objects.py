@@ -7,7 +7,7 @@ from typing import Final
 
 from stowplan_autoscaling.diff.cluster_checks import unmet_services
 from stowplan_autoscaling.diff.packaged import sees_pods
-from stowplan_autoscaling.diff.references import Need, creation_policy, needs_of, needs_of_webhooks
+from stowplan_autoscaling.diff.references import Need, creation_policy, keys_given_by, needs_of, needs_of_webhooks
 from stowplan_autoscaling.diff.sync import Sync, is_kept
 from stowplan_autoscaling.edits.edit import Object, without_hash, written_key
 from stowplan_autoscaling.experiment.checks.checked import Checked
@@ -22,7 +22,6 @@ from stowplan_autoscaling.spec.gaps import new_gap
 from stowplan_autoscaling.spec.recording import Gap
 
 _HOOKS: Final = frozenset({"helm.sh/hook", "argocd.argoproj.io/hook"})
-_WITH_KEYS: Final = ("data", "binaryData", "stringData")
 
 
 def lost_objects(sync: Sync, candidate: str) -> Checked:
@@ -76,12 +75,10 @@ def _unmet_needs(sync: Sync) -> Iterator[tuple[Key, Need, Key]]:
 
 
 def _lost_keys(sync: Sync, key: Key) -> set[str]:
-    """Return the keys that a ConfigMap or a Secret loses. Those that a maker will give it are not known."""
-    old, new = sync.before.version_of(key), sync.after.suppliers[key]
-    if new["kind"] != key.kind:
-        return set()
-    had, has = ({name for field in _WITH_KEYS for name in at(value, field)} for value in (old, new))
-    return had - has
+    """Return the keys that a ConfigMap or a Secret is known to lose."""
+    old = sync.before.version_of(key)
+    had, has = keys_given_by(old) if old else None, keys_given_by(sync.after.suppliers[key])
+    return set() if had is None or has is None else had - has
 
 
 def _stays(sync: Sync, target: Key, source: Key) -> bool:
