@@ -57,6 +57,11 @@ def external_secret(**target):
     return manifest("ExternalSecret", "keys", "external-secrets.io/v1", spec={"target": target})
 
 
+def everywhere(**target):
+    spec = {"externalSecretName": "keys", "externalSecretSpec": {"target": target}}
+    return manifest("ClusterExternalSecret", "shared", "external-secrets.io/v1", "", spec=spec)
+
+
 def renamed(value, name):
     return value | {"metadata": value["metadata"] | {"name": name}}
 
@@ -142,6 +147,31 @@ def test_a_deleted_key_blocks_only_those_who_read_it(old, new, key, expected):
     assert outcome(side(SETTINGS, old), side(SETTINGS | {"data": {"mode": "slow"}}, new)) == expected
 
 
+def sealed(*keys):
+    return manifest("SealedSecret", "keys", "bitnami.com/v1alpha1", spec={"encryptedData": dict.fromkeys(keys, "Ag")})
+
+
+def fetched(*keys, **more):
+    return external_secret() | {"spec": {"data": [{"secretKey": key} for key in keys], **more}}
+
+
+@pytest.mark.parametrize(
+    ("old", "new", "expected"),
+    [
+        (sealed("token"), sealed("other"), "object-removed"),
+        (sealed("token", "other"), sealed("token"), PASS),
+        (KEYS, fetched("TOKEN"), "object-removed"),
+        (KEYS, fetched("token"), PASS),
+        (KEYS, fetched(), PASS),
+        (KEYS, fetched("TOKEN", dataFrom=[{"extract": {"key": "shop"}}]), PASS),
+        (KEYS, fetched("TOKEN", target={"template": {"data": {"token": "{{ .TOKEN }}"}}}), PASS),
+    ],
+)
+def test_a_maker_that_lists_its_keys_must_keep_those_that_are_read(old, new, expected):
+    web = reading(env=[{"name": "A", "valueFrom": {"secretKeyRef": {"name": "keys", "key": "token"}}}])
+    assert outcome([old, web], [new, web]) == expected
+
+
 def test_a_reference_must_follow_the_suffix_of_kustomize():
     old, new = (manifest("ConfigMap", f"settings-{end}", data={"a": end}) for end in ("7g2h5k9m4t", "8b4c6d2f5g"))
     before, after = (release(configMap={"name": value["metadata"]["name"]}) for value in (old, new))
@@ -156,6 +186,9 @@ def test_a_reference_must_follow_the_suffix_of_kustomize():
         ([KEYS], [external_secret()], PASS),
         ([KEYS], [external_secret(creationPolicy="Merge")], "object-removed"),
         ([KEYS], [manifest("Certificate", "c", "cert-manager.io/v1", spec={"secretName": "keys"})], PASS),
+        ([KEYS], [everywhere()], PASS),
+        ([KEYS], [everywhere(creationPolicy="Merge")], "object-removed"),
+        ([everywhere(name="keys")], [], "object-removed"),
         ([external_secret()], [], "object-removed"),
         ([external_secret(creationPolicy="Orphan")], [], PASS),
         ([external_secret(name="keys")], [external_secret(name="other")], HARM),
@@ -204,6 +237,13 @@ def test_a_webhook_needs_a_service_that_git_or_the_cluster_has():
 )
 def test_a_deleted_claim_blocks_if_its_data_goes(claim, expected):
     assert outcome([in_git(claim[0])], [], claim) == expected
+
+
+def test_a_volume_is_not_retained_if_the_same_sync_changes_its_policy():
+    claim, volume = bound_claim("data", "Retain")
+    old = [in_git(claim), in_git(volume)]
+    assert outcome(old, [in_git(bound_claim("data")[1])], [claim, volume]) == "data-deleted"
+    assert outcome(old, [in_git(volume)], [claim, volume]) == PASS
 
 
 def test_no_exemption_of_a_claim_outlives_its_namespace_or_its_release():
@@ -275,6 +315,18 @@ def test_dropped_replicas_pass_only_if_the_cluster_shows_that_the_apply_keeps_th
     web["metadata"] |= metadata
     # A snapshot is redacted again when it is read.
     assert outcome([old], [new], [redact(web), autoscaler("web", 12)]) == expected
+
+
+@pytest.mark.parametrize(("annotations", "expected"), [({}, "data-deleted"), (last_applied(), PASS)])
+def test_a_stateful_set_that_drops_its_replicas_is_scaled_down_to_one(annotations, expected):
+    db = workload("StatefulSet", "db", 2)
+    db["spec"] |= {
+        "volumeClaimTemplates": [{"metadata": {"name": "data"}}],
+        "persistentVolumeClaimRetentionPolicy": {"whenScaled": "Delete"},
+    }
+    old, new = in_git(db), in_git(db)
+    del new["spec"]["replicas"]
+    assert outcome([old], [new], [annotated(db, annotations), *bound_claim("data-db-1")]) == expected
 
 
 @pytest.mark.parametrize(

@@ -16,6 +16,7 @@ from stowplan_autoscaling.results.review import LOSS
 from stowplan_autoscaling.spec.errors import some_of
 from stowplan_autoscaling.spec.gaps import new_gap
 
+_POLICY: Final = "spec", "persistentVolumeReclaimPolicy"
 _RETENTION: Final = "spec", "persistentVolumeClaimRetentionPolicy"
 
 
@@ -27,8 +28,10 @@ def lost_data(sync: Sync, candidate: str) -> Checked:
     for key, claim in sync.live.items():
         if key.kind != "PersistentVolumeClaim" or not _holds_data(claim):
             continue
-        volume = str(dig(claim, "spec", "volumeName"))
-        policy = dig(sync.live.get(Key("PersistentVolume", "", volume)), "spec", "persistentVolumeReclaimPolicy")
+        volume = Key("PersistentVolume", "", str(dig(claim, "spec", "volumeName")))
+        policy = dig(sync.live.get(volume), *_POLICY)
+        if volume in edits and dig(edits[volume].new, *_POLICY) == "Delete":
+            policy = "Delete"
         if policy == "Retain":
             continue
         if Key("Namespace", "", key.namespace) in sync.pruned or any(_drops(sync, key, *own) for own in sets):
@@ -36,7 +39,7 @@ def lost_data(sync: Sync, candidate: str) -> Checked:
         elif key in sync.pruned and policy == "Delete" and (user := _remaining_user(sync, key, edits)):
             clauses = (
                 f"{user} would lose the data of claim {key.name}",
-                f"volume {volume} has the reclaim policy Delete",
+                f"volume {volume.name} has the reclaim policy Delete",
             )
             fix = f"keep {key}, and delete it once nothing mounts it"
             harms.append(stated_check(candidate, LOSS, str(user.simulated), clauses, Finding(fix=fix)))
@@ -63,10 +66,11 @@ def _drops(sync: Sync, claim: Key, live: Object, edit: ObjectEdit) -> bool:
         return False
     if key in sync.pruned:
         return bool(dig(live, *_RETENTION, "whenDeleted") == "Delete")
-    replicas = dig(edit.new, "spec", "replicas")
+    is_reset = sync.resets_replicas(edit)
+    replicas = 1 if is_reset else dig(edit.new, "spec", "replicas")
     if dig(edit.new, *_RETENTION, "whenScaled") != "Delete" or not isinstance(replicas, int):
         return False
-    if replicas == dig(edit.old, "spec", "replicas") and sync.is_scaled(key):
+    if not is_reset and replicas == dig(edit.old, "spec", "replicas") and sync.is_scaled(key):
         return False
     place = int(claim.name.rpartition("-")[2]) - (dig(live, "spec", "ordinals", "start") or 0)
     return bool(replicas <= place < (dig(live, "spec", "replicas") or 0))

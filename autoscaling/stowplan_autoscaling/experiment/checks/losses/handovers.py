@@ -7,7 +7,7 @@ from collections.abc import Iterator
 from stowplan_autoscaling.diff.sync import RELEASE_KINDS, Sync, is_exempt_from_pruning
 from stowplan_autoscaling.edits.edit import Identity, Object, written_key
 from stowplan_autoscaling.loading.owners import dig, image_names, template_in
-from stowplan_autoscaling.loading.workloads.managers import KEEPS_REPLICAS, KUSTOMIZATION, Manager, managers_of
+from stowplan_autoscaling.loading.workloads.managers import KUSTOMIZATION, Manager, managers_of
 from stowplan_autoscaling.spec.errors import some_of
 from stowplan_autoscaling.spec.gaps import new_gap
 from stowplan_autoscaling.spec.recording import Gap
@@ -16,11 +16,9 @@ from stowplan_autoscaling.spec.recording import Gap
 def dropped_replicas(sync: Sync) -> Iterator[Gap]:
     """Yield a gap for each autoscaled workload that loses spec.replicas, unless the cluster shows that it is safe."""
     for edit in sync.edits:
-        is_dropped = dig(edit.old, "spec", "replicas") is not None and dig(edit.new, "spec", "replicas") is None
-        live = sync.live.get(edit.target)
-        if edit.new is None or not is_dropped or dig(live, "status", KEEPS_REPLICAS):
+        if not sync.resets_replicas(edit):
             continue
-        replicas = dig(live, "spec", "replicas") or 0
+        replicas = dig(sync.live.get(edit.target), "spec", "replicas") or 0
         if replicas > 1 and sync.is_scaled(edit.target):
             reason = f"the apply may cut {edit.target} from {replicas:,} replicas to 1, until its autoscaler acts"
             yield new_gap("replicas-dropped", reason, workloads=[str(edit.target.simulated)])
