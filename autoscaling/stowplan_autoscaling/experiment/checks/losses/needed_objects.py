@@ -30,7 +30,7 @@ def lost_objects(sync: Sync, candidate: str) -> Checked:
     for source, need, target in _unmet_needs(sync):
         if target in sync.after.suppliers:
             keys = some_of(sorted(_lost_keys(sync, target).intersection(need.keys)))
-            reasons.append(f"{source} needs {keys} of {target}, which the change deletes")
+            reasons.append(f"{source} needs {keys}, which the change deletes from {target}")
         elif twin := _twin_of(sync, target):
             clauses = f"{source} would lack {target}", f"the change renames it to {twin.name}, but not its reference"
             fix = f"replace {target.name} by {twin.name} in {source}"
