@@ -6,30 +6,30 @@ import re
 from collections.abc import Iterable, Iterator
 from typing import TYPE_CHECKING, Final
 
-from stowplan_autoscaling.edits.edit import written_key
+from stowplan_autoscaling.edits.edit import ObjectEdit, written_key
 from stowplan_autoscaling.inputs.keys import Key
 from stowplan_autoscaling.inputs.leaves import Leaf, Object
 from stowplan_autoscaling.loading.owners import at, entries, long_running, pod_spec_in, selects, template_in
 
+from .manifests import Entry, is_checked_only_as_immutable
 from .marks import depends_on_cluster, needs_webhooks
 from .references import needs_of
 from .risky_values import strategy_of
+from .sync import Sync, takes_any_update
 
 if TYPE_CHECKING:
-    from .manifests import Entry
     from .records import ChangeRecord
-    from .sync import Sync
 
 _OF_WEBHOOK_SERVERS: Final = re.compile(r"443\b|\b10250\b|webhook|admission")
 """The API server calls a webhook over HTTPS, so its Service has such a port or name."""
 
 
-def needs_cluster_check(sync: Sync, changed: Iterable[Entry]) -> bool:
-    """Return whether a change that needs no run must not pass unless the cluster was read."""
-    deleted = (edit.latest for edit in sync.edits if edit.new is None)
-    if any(map(_may_serve_webhook, deleted)) or any(unmet_services(sync)):
-        return True
-    return any(_needs_check(sync, entry) for entry in changed if entry.is_checked)
+def objects_to_check(sync: Sync, changed: Iterable[Entry]) -> list[Key]:
+    """Return the objects whose change needs no run, but must not pass unless the cluster was read."""
+    found = [edit.target for edit in sync.edits if edit.new is None and _may_serve_webhook(edit.latest)]
+    found += [webhooks for webhooks, _ in unmet_services(sync)]
+    found += [entry.pair.target for entry in changed if entry.is_checked and _needs_check(sync, entry)]
+    return list(dict.fromkeys(found))
 
 
 def unmet_services(sync: Sync) -> Iterator[tuple[Key, Key]]:
@@ -53,13 +53,15 @@ def _needs_check(sync: Sync, entry: Entry) -> bool:
         return not _is_given_up(sync, written_key(value))
     if value["kind"] == "ScaledJob" and not strategy_of(value):
         return True
-    return any(_is_open(sync, value, record) for record in entry.checked_records)
+    return any(_is_open(sync, entry.pair, record) for record in entry.checked_records)
 
 
-def _is_open(sync: Sync, value: Object, record: ChangeRecord) -> bool:
+def _is_open(sync: Sync, edit: ObjectEdit, record: ChangeRecord) -> bool:
     if depends_on_cluster(record):
         return needs_webhooks(record)
-    return not _is_satisfied(sync, value, record.leaf)
+    if edit.old and is_checked_only_as_immutable(record):
+        return not takes_any_update(edit.old, edit.latest)
+    return not _is_satisfied(sync, edit.latest, record.leaf)
 
 
 def _is_satisfied(sync: Sync, value: Object, leaf: Leaf) -> bool:
@@ -89,6 +91,10 @@ def _is_given_up(sync: Sync, account: Key) -> bool:
         is_named = account.name == (pod.get("serviceAccountName") or pod.get("serviceAccount"))
         return is_named and _are_near(account, written_key(workload))
 
+    for edit in sync.edits:
+        # The API server copies the name into serviceAccount, from where it returns if a manifest only drops it.
+        if edit.old and edit.new and names_it(edit.old) and not pod_spec_in(edit.new).get("serviceAccountName"):
+            return False
     return any(map(names_it, sync.before.workloads)) and not any(map(names_it, sync.after.workloads))
 
 

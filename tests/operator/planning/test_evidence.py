@@ -141,6 +141,11 @@ def service(port, target="http"):
     )
 
 
+def migration(image, hook="acme.com/kind"):
+    pod = {"restartPolicy": "Never", "containers": [{"name": "app", "image": image}]}
+    return manifest("Job", "migrate", "batch/v1", annotations={hook: "post-upgrade"}, spec={"template": {"spec": pod}})
+
+
 def with_port(name):
     return reading(ports=[{"containerPort": 8080, "name": name}])
 
@@ -151,7 +156,12 @@ def with_port(name):
         ([reading()], [with_account("web")], 3),
         ([reading()], [with_account("web"), ACCOUNT], 0),
         ([reading(), ACCOUNT], [reading()], 3),
-        ([with_account("web"), ACCOUNT], [reading()], 0),
+        ([with_account("web"), ACCOUNT], [with_account("default")], 0),
+        ([with_account("web"), ACCOUNT], [reading()], 3),
+        ([with_account("web"), ACCOUNT], [reading(), ACCOUNT], 0),
+        ([migration("app:1")], [migration("app:2")], 3),
+        ([migration("app:1", "argocd.argoproj.io/hook")], [migration("app:2", "argocd.argoproj.io/hook")], 0),
+        ([migration("app:1", "helm.sh/hook")], [migration("app:2", "helm.sh/hook")], 0),
         ([with_annotation("acme.com/build", "1")], [with_annotation("acme.com/build", "2")], 0),
         ([with_annotation("acme.com/build", "")], [with_annotation("acme.com/build", "2")], 3),
         ([with_port("http"), service(80)], [with_port("web"), service(80, "web")], 0),

@@ -5,8 +5,8 @@ from __future__ import annotations
 from collections.abc import Iterator
 from typing import TYPE_CHECKING
 
+from stowplan_autoscaling.diff.sync import takes_any_update
 from stowplan_autoscaling.edits.edit import Object, written_key
-from stowplan_autoscaling.inputs.shapes import WITHHELD
 from stowplan_autoscaling.loading.changed_fields import changed_checksums, changed_fields
 from stowplan_autoscaling.loading.owners import at
 from stowplan_autoscaling.loading.validation.api_rules import API_RULES, immutable_field
@@ -34,7 +34,7 @@ def refused_updates(before: LoadedSimulation, after: LoadedSimulation) -> Iterat
 
 def refused_update(live: Object, new: Object, candidate: str, name: str = "") -> StaticFinding | None:
     """Return a finding if the API server would refuse to update a stored object in place."""
-    if _is_recreated(new) or _is_editable_job(live) or not (refusal := _refusal(live, new)):
+    if takes_any_update(live, new) or not (refusal := _refusal(live, new)):
         return None
     rule = "immutable-stateful-set" if live["kind"] == "StatefulSet" else "immutable"
     return failed_check(candidate, "apply", name or str(written_key(live)), Constraint(rule, said=refusal))
@@ -62,20 +62,3 @@ def _refusal(live: Object, new: Object) -> str:
             if size < parse_quantity(leaf.old) and size <= parse_quantity(capacity):
                 return "a claim cannot shrink"
     return ""
-
-
-def _is_editable_job(live: Object) -> bool:
-    """Return whether a Job deletes itself when it ends, or is suspended, which lets its pods be resized and moved."""
-    spec = at(live, "spec")
-    return live["kind"] == "Job" and (spec.get("ttlSecondsAfterFinished") is not None or bool(spec.get("suspend")))
-
-
-def _is_recreated(manifest: Object) -> bool:
-    """Return whether Flux, Argo CD or Helm deletes and creates the object when it cannot be updated."""
-    marks = at(manifest, "metadata", "labels") | at(manifest, "metadata", "annotations")
-    return (
-        str(marks.get("kustomize.toolkit.fluxcd.io/force")).lower() == "enabled"
-        or "Force=true" in str(marks.get("argocd.argoproj.io/sync-options"))
-        or "helm.sh/hook" in marks
-        or "metadata.annotations.argocd.argoproj.io/hook" in at(manifest, WITHHELD)
-    )

@@ -3,12 +3,11 @@
 from __future__ import annotations
 
 from collections.abc import Iterator
-from typing import Final
 
 from stowplan_autoscaling.diff.cluster_checks import unmet_services
 from stowplan_autoscaling.diff.packaged import sees_pods
 from stowplan_autoscaling.diff.references import Need, creation_policy, keys_given_by, needs_of, needs_of_webhooks
-from stowplan_autoscaling.diff.sync import Sync, is_kept
+from stowplan_autoscaling.diff.sync import HOOKS, Sync, is_kept
 from stowplan_autoscaling.edits.edit import Object, without_hash, written_key
 from stowplan_autoscaling.experiment.checks.checked import Checked
 from stowplan_autoscaling.experiment.checks.failures import stated_check
@@ -20,8 +19,6 @@ from stowplan_autoscaling.results.review import LOSS
 from stowplan_autoscaling.spec.errors import some_of
 from stowplan_autoscaling.spec.gaps import new_gap
 from stowplan_autoscaling.spec.recording import Gap
-
-_HOOKS: Final = frozenset({"helm.sh/hook", "argocd.argoproj.io/hook"})
 
 
 def lost_objects(sync: Sync, candidate: str) -> Checked:
@@ -100,7 +97,7 @@ def _may_start(sync: Sync, manifest: Object) -> bool:
     if not is_complete or any(edit.target == key for edit in sync.edits):
         return True
     expires = dig(manifest, "spec", "ttlSecondsAfterFinished") is not None
-    return expires or not _HOOKS.isdisjoint(at(manifest, "metadata", "annotations"))
+    return expires or not HOOKS.isdisjoint(at(manifest, "metadata", "annotations"))
 
 
 def _twin_of(sync: Sync, key: Key) -> Key | None:
