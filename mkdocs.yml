@@ -144,6 +144,7 @@ nav:
     - Sizing: docs/reference/rules/sizing.md
     - Queue workers: docs/reference/rules/queues.md
     - Monthly cost: docs/reference/rules/monthly-cost.md
+    - The bill: docs/reference/rules/bill.md
     - A run of the changed workloads: docs/reference/rules/small-run.md
     - One-off pods: docs/reference/rules/one-off-pods.md
   - Files and results:

@@ -42,8 +42,8 @@ def test_a_replay_lists_the_real_nodes_and_names_none_that_it_launched(tmp_path,
     assert not re.search(r"default-\d", text)
     (current,) = report["candidates"]
     assert 0 < current["findings"][0]["cost"]["monthly"] < current["allocation"]["byNamespace"][-1]["monthly"]
-    assert "that of the replay" not in first_screen(tmp_path, replay_over_bill=1.03)
-    assert "The split of the money is that of the replay" in first_screen(tmp_path, replay_over_bill=1.2)
+    assert "The replay costs" not in first_screen(tmp_path, replay_over_bill=1.03)
+    assert "The replay costs" in first_screen(tmp_path, replay_over_bill=1.2)
 
 
 @pytest.mark.slow

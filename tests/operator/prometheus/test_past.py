@@ -129,7 +129,7 @@ def files_of(cluster, history):
 @pytest.fixture(scope="module")
 def report(cluster, history, tmp_path_factory):
     plan = plan_of(write_directory(str(tmp_path_factory.mktemp("answer") / "out"), files_of(cluster, history)))
-    return describe_cluster(plan, Suspects(plan.first), None, {})
+    return describe_cluster(plan, Suspects(plan.first), None)
 
 
 def evidence(report, code, *keys):

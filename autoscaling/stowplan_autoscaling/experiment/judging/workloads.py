@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Collection, Sequence
+from collections.abc import Collection, Mapping, Sequence
 from statistics import fmean
 from typing import TYPE_CHECKING, Final
 
@@ -14,7 +14,6 @@ from .statistics import Sample, Weight, is_likely, weigh
 
 if TYPE_CHECKING:
     from stowplan_autoscaling.experiment.measuring import Measures
-    from stowplan_autoscaling.results.allocation import Allocation
     from stowplan_autoscaling.results.backtest import Backtest
 
 _TOLERANCE: Final = 0.01
@@ -23,15 +22,14 @@ _TOLERANCE: Final = 0.01
 def workload_effects(
     workloads: Collection[str],
     seeds: Sequence[tuple[Measures, Measures]],
-    before: Allocation | None,
-    after: Allocation | None,
+    old_costs: Mapping[str, float] | None,
+    new_costs: Mapping[str, float] | None,
     backtest: Backtest | None,
 ) -> tuple[WorkloadEffect, ...]:
     """Return the effect on each workload that had pods. `seeds` pairs a candidate's runs with the baseline's."""
-    if before is None or after is None:
+    if old_costs is None or new_costs is None:
         return ()
     errors = {figure.name: figure.error for figure in backtest.workloads} if backtest else {}
-    old_costs, new_costs = ({share.name: share.monthly for share in side.by_workload} for side in (before, after))
     effects = []
     for name in sorted(workloads):
         old = [_footprint(run, name) for _, run in seeds]

@@ -23,7 +23,9 @@ def is_about_manifests(report: ComparisonReport) -> bool:
     return is_priced and parts.has_manifests_alone(report)
 
 
-def manifests_answer(report: ComparisonReport, options: Sequence[str], patches: Patches, *, with_costs: bool) -> Answer:
+def manifests_answer(
+    report: ComparisonReport, options: Sequence[str], patches: Patches, *, with_costs: bool, details: bool
+) -> Answer:
     """Return the answer. `options` name the manifests, and each suggested command repeats them."""
     (current,) = report.candidates
     lacks_pods = any(has_trait(found, Trait.LACKS_NODE | Trait.REFUSED) for found in current.findings)
@@ -40,7 +42,7 @@ def manifests_answer(report: ComparisonReport, options: Sequence[str], patches: 
         Paragraph(_headline(report, lacks_pods=lacks_pods), "headline"),
         FindingList(cards, most=CARDS),
         Listing(nodes_title, nodes, most=5),
-        *(cost_tables.blocks_of(report) if with_costs else ()),
+        *(cost_tables.blocks_of(report, is_whole=details) if with_costs else ()),
         Listing("Not certain", [*(note.sentences for note in doubts), *gaps]),
         Listing("Further assumptions", [note.sentences for note in report.notes if note not in doubts], is_folded=True),
         Listing("Warnings", parts.warnings(report), is_folded=True),
