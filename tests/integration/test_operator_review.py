@@ -83,7 +83,7 @@ def command_with_the_patches_of(site, name, *words):
 
 def test_the_chart_s_review_waits_for_a_wrong_price_book_to_be_fixed(site):
     # The shop has an hour of history, which gets advice only in a window that the user chose.
-    review = {"enabled": True, "run": {"tune": {"lookback": "14d"}}}
+    review = {"enabled": True, "run": {"tune": {"lookback": "14d", "by": "app"}}}
     values = {"crds": {"enabled": False}, "simulations": {"live": {"enabled": True}, "review": review}}
     site.bench.kubectl("apply", "--filename=-", stdin=yaml.safe_dump(rendered(values)["Simulation nightly"]))
     result = settled(site.api, site.operator, "nightly")["result"]
@@ -109,6 +109,17 @@ def test_it_has_the_advice_and_the_costs_of_the_commands(site):
     assert site.operator.metric("stowplan_review_namespace_cost_per_month") == pytest.approx(cost, rel=0.001)
     bill = {part: cluster["allocation"]["bill"][part] for part in ("used", "idle", "notRequested")}
     assert {part: float(text) for part, text in last["costPerMonth"].items()} == pytest.approx(bill, rel=0.001)
+
+
+def test_it_exports_the_table_of_the_command_by_a_label(site):
+    (cluster,) = command(site, "plan", "--no-replay", "--by=app")["candidates"]
+    *rows, _ = cluster["allocation"]["byLabel"]
+    pattern = r'stowplan_review_label_cost_per_month{label="app",label_value="(.+)",simulation="nightly"} (.+)'
+    exported = {value: float(cost) for value, cost in re.findall(pattern, site.operator.get("/metrics").text)}
+    assert exported == pytest.approx({row["name"]: row["monthly"] for row in rows}, rel=0.001)
+    # A pod holds a core and the 300 MiB that it uses, of a node with 4 cores and 16 GiB.
+    pod = (1 + 300 / 8192) / 6 * 0.50 * 730
+    assert exported == pytest.approx({"web": 9 * pod, "search": 3 * pod, "checkout": 3 * pod}, rel=0.001)
 
 
 def test_an_annotation_starts_one_run_and_its_event_says_that_the_advice_is_not_new(site):
@@ -146,6 +157,7 @@ def test_every_panel_has_data_after_a_restart(site):
         full_cost = "sum(stowplan_review_namespace_full_cost_per_month)"
         site.operator.until(lambda: query(url, full_cost), "the series are scraped")
         assert query(url, full_cost)[0][1] == pytest.approx(MONTHLY, rel=0.001)
+        assert query(url, "sum(stowplan_review_label_full_cost_per_month)")[0][1] == pytest.approx(MONTHLY, rel=0.001)
         assert query(url, "sum(stowplan_review_cost_per_month)")[0][1] == pytest.approx(MONTHLY, rel=0.001)
         # The history is too short to estimate the saving, and an unknown saving has no sample.
         assert "savingPerMonth" not in status_of(site.api, "nightly")["lastResult"]["advice"]

@@ -16,6 +16,7 @@ _SECONDS: Final = {"m": 60, "h": 3600, "d": 86_400}
 _Percent = Annotated[str, Field(pattern=r"^(100|[0-9]{1,2}(\.[0-9]{1,6})?)%$", max_length=10)]
 _Lookback = Annotated[str, Field(pattern=r"^[1-9][0-9]{0,4}[mhd]$", max_length=6)]
 _Selection = Annotated[tuple[Annotated[str, Field(min_length=1, max_length=320)], ...], FromList]
+_LabelKey = Annotated[str, Field(pattern=r"^([a-z0-9.-]{1,253}/)?[A-Za-z0-9][A-Za-z0-9_.-]{0,62}$", max_length=317)]
 _Setting = Literal["cpu", "memory", "hpa", "consolidation", "families", "scheduler"]
 
 
@@ -41,6 +42,7 @@ class TuneSpec(Part):
     )
     tolerance: _Percent = option("1%", "How much more of a workload's CPU use may be above its requests than today.")
     allow: dict[str, AmountText] = option({}, "How much a metric may get worse, as in downtime: 60s.", max_length=32)
+    by: _LabelKey | None = option(None, "Also export the cost by this label of pods or namespaces, such as team.")
     trials: int | None = option(None, "Simulate at most this many candidates beyond the first advice.", ge=0, le=10_000)
     budget: PositiveDuration | None = option(
         None, "Instead of trials: how long it may take. With neither, only wholeCluster searches, for 10m."

@@ -8,6 +8,7 @@ from __future__ import annotations
 
 from collections.abc import Iterator
 from contextlib import ExitStack, contextmanager
+from dataclasses import replace
 from pathlib import Path
 from typing import TYPE_CHECKING
 
@@ -94,7 +95,7 @@ def advised(question: Question, options: TuningOptions, listener: Listener | Non
             read = read_for_tuning(question, options, results, lock, listener, report)
         cluster = None
         if read.present is not None:
-            latest = loaded_plan(read.latest, question, listener)
+            latest = replace(loaded_plan(read.latest, question, listener), by=options.by)
             with listener.running(latest, results) as progress:
                 cluster = Today(read.present, question, lock).described(latest, progress)
         with listener.searching() as progress:

@@ -83,6 +83,8 @@ class TuningOptions:
     """Whether the user gave the lookback. One that differs from the default counts as given anyway."""
     describes_cluster: bool = False
     """Whether the answer also has that of `plan --no-replay`, from the same reading of the cluster."""
+    by: str = ""
+    """The label by which that answer groups costs. One that nothing has is no error, since the advice stands."""
 
 
 class Listener:

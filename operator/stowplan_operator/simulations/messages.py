@@ -79,10 +79,10 @@ class Request(msgspec.Struct, frozen=True, kw_only=True):
     """The contents of the operator's price book and catalog, if it has them."""
 
 
-class NamespaceCost(msgspec.Struct, frozen=True, array_like=True):
-    """What a namespace costs a month, without and with its share of the room that no pod requests."""
+class GroupCost(msgspec.Struct, frozen=True, array_like=True):
+    """What a namespace or team costs a month, without and with its share of the room that no pod holds."""
 
-    namespace: str
+    name: str
     requested: float
     with_unallocated: float
 
@@ -101,9 +101,11 @@ class ContainerRequests(msgspec.Struct, frozen=True, array_like=True):
 class ReviewSeries(msgspec.Struct, frozen=True, kw_only=True):
     """The figures of a review that become metrics. `omitted` counts the rows of each table that its bound cuts."""
 
-    namespaces: list[NamespaceCost]
+    namespaces: list[GroupCost]
     containers: list[ContainerRequests]
     omitted: dict[str, int]
+    label: str = ""
+    label_values: list[GroupCost] = []
 
 
 class Outcome(msgspec.Struct, frozen=True, kw_only=True):

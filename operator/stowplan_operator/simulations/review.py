@@ -14,10 +14,11 @@ from stowplan_autoscaling.ecosystem.real_names import RealNames
 from stowplan_autoscaling.experiment import ComparisonReport
 from stowplan_autoscaling.experiment.amounts import money
 from stowplan_autoscaling.experiment.wording.cluster_answer import cluster_findings, stated_cost
+from stowplan_autoscaling.experiment.wording.cost_tables import guess_sentence
 from stowplan_autoscaling.experiment.wording.parts import MONTHLY
 from stowplan_autoscaling.experiment.wording.transitions import present_cost
 from stowplan_autoscaling.loading.load import parse_simulation
-from stowplan_autoscaling.results.allocation import BYTES_PER_CORE, UNALLOCATED, BillSplit, Share
+from stowplan_autoscaling.results.allocation import BYTES_PER_CORE, NO_LABEL, UNALLOCATED, BillSplit, Share
 from stowplan_autoscaling.results.findings import is_broken
 from stowplan_autoscaling.text.durations import seconds
 from stowplan_autoscaling.tuning import Budget, Rules, TuningReport
@@ -66,6 +67,7 @@ def tuning_options(request: Request) -> TuningOptions:
         picks_days=not has_duration,
         is_window_chosen=tune.lookback is not None,
         describes_cluster=True,
+        by=tune.by or "",
     )
 
 
@@ -82,12 +84,14 @@ def review_outcome(answer: TuningAnswer) -> Outcome:
         raise RunError(LIMIT_EXCEEDED, f"no advice was confirmed in time: {advice}")
     outcome = outcome_of(Answer(report=answer.cluster, results=answer.results), has_change=False)
     allocation = answer.cluster.candidates[0].allocation
-    series = series_of(allocation.by_namespace if allocation else (), tuning.containers, tuning.requests)
+    series = series_of(allocation, tuning.containers, tuning.requests)
     cuts = [
         f"the metrics leave out {count:,} of the {table}; the report and the patches have more"
         for table, count in series.omitted.items()
         if count
     ]
+    if series.label and all(row.name == NO_LABEL for row in series.label_values):
+        cuts.append(f"spec.run.tune.by: no pod, workload or namespace has the label {series.label}")
     line = _short_line(answer.cluster, tuning, outcome.summary["findingCount"])
     summary = {**outcome.summary, "advice": {"summary": line, **_advice(tuning)}}
     if allocation is not None and allocation.bill is not None:
@@ -101,7 +105,17 @@ def review_outcome(answer: TuningAnswer) -> Outcome:
         recommended="",
         verdict="" if outcome.verdict == NO_LIMITS else outcome.verdict,
         warnings=list(
-            filter(None, [*cuts, tuning.notice, *held_cut_lines(tuning), *outcome.warnings, *tuning.caveats])
+            filter(
+                None,
+                [
+                    *cuts,
+                    guess_sentence(answer.cluster),
+                    tuning.notice,
+                    *held_cut_lines(tuning),
+                    *outcome.warnings,
+                    *tuning.caveats,
+                ],
+            )
         ),
         summary=summary,
         series=msgspec.json.encode(series),

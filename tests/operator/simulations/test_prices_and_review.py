@@ -8,14 +8,14 @@ import msgspec
 import pytest
 import yaml
 
-from stowplan_autoscaling.results.allocation import UNALLOCATED, Share
+from stowplan_autoscaling.results.allocation import UNALLOCATED, Allocation, Share
 from stowplan_autoscaling.tuning import Rules
 from stowplan_autoscaling.tuning.result import ContainerAdvice, PresentRequests, ResourceAdvice
 from stowplan_operator.handlers.simulations.settings import SimulationSettings, allowance_of
 from stowplan_operator.simulations.messages import Request, Trial
 from stowplan_operator.simulations.patches import unpack_patches
 from stowplan_operator.simulations.review import tuning_options
-from stowplan_operator.simulations.review_series import MAX_CONTAINERS, MAX_NAMESPACES, series_of
+from stowplan_operator.simulations.review_series import MAX_CONTAINERS, MAX_GROUPS, series_of
 
 CATALOG = b"name,vcpus,memory_gib,price\ngeneral-2,2,8,1\n"
 BOOK = b"type,price\ngeneral-2,7\n"
@@ -93,12 +93,14 @@ def test_the_bound_keeps_the_total_cost_and_the_repairs():
             workload="Deployment a/b", container=name, cpu=amount, memory=amount, hpa_edits=(), share=share
         )
 
-    shares = [Share(name=f"team-{number}", monthly=1) for number in range(MAX_NAMESPACES + 3)]
+    shares = [Share(name=f"team-{number}", monthly=1) for number in range(MAX_GROUPS + 3)]
     containers = [container(str(number), 50, 0.1) for number in range(MAX_CONTAINERS)]
     shares.append(Share(name=UNALLOCATED, monthly=len(shares)))
     requests = [PresentRequests(workload=f"Deployment a/{name}", container="0", cpu=100, memory=1) for name in "bc"]
-    series = series_of(shares, [*containers, container("low", 200, 0)], requests)
-    assert series.omitted == {"namespaces": 3, "containers": 2}
+    allocation = Allocation(by_namespace=tuple(shares), by_workload=(), label="team", by_label=tuple(shares))
+    series = series_of(allocation, [*containers, container("low", 200, 0)], requests)
+    assert series.omitted == {"namespaces": 3, "containers": 2, "label values": 3}
+    assert (series.label, series.label_values) == ("team", series.namespaces)
     assert msgspec.structs.astuple(series.namespaces[-1]) == ("(others)", 3, 6)
     assert (series.containers[0].container, series.containers[0].advised["cpu"]) == ("low", 0.2)
 

@@ -16,6 +16,7 @@ from stowplan_operator.simulations.messages import ReviewSeries
 from .runs import numbers_of
 
 _NAMESPACE: Final = "workload_namespace"
+_LABEL: Final = ("label", "label_value")
 _PARTS: Final = {"notRequested": "not_requested"}
 _CONTAINER: Final = (_NAMESPACE, "workload_kind", "workload", "workload_container", "resource")
 
@@ -25,11 +26,13 @@ def review_families(simulations: Iterable[Observed], reviews: Mapping[str, Revie
     saving = _family("saving_per_month", "What all of the advice saves.")
     repairs = _family("repairs", "Number of repairs, which raise what is too low.")
     split = _family("cost_per_month", "The cluster's cost: used, idle and not requested.", "part")
-    cost = _family("namespace_cost_per_month", "Cost of what a namespace requests.", _NAMESPACE)
+    cost = _family("namespace_cost_per_month", "Cost of what a namespace holds.", _NAMESPACE)
     full_cost = _family("namespace_full_cost_per_month", "That cost with its share of unallocated room.", _NAMESPACE)
+    label_cost = _family("label_cost_per_month", "Cost of what the pods with a label's value hold.", *_LABEL)
+    full_label_cost = _family("label_full_cost_per_month", "That cost with its share of unallocated room.", *_LABEL)
     present = _family("container_request", "A container's present request, in cores or bytes.", *_CONTAINER)
     advised = _family("container_advised_request", "A container's advised request, in cores or bytes.", *_CONTAINER)
-    omitted = _family("omitted", "Namespaces or containers that are too many to get series.", "table")
+    omitted = _family("omitted", "Namespaces, label values or containers that are too many to get series.", "table")
     for simulation in simulations:
         name, last = simulation.name, mapping(simulation.status.get("lastResult"))
         for part, monthly in numbers_of(last.get("costPerMonth")).items():
@@ -44,15 +47,18 @@ def review_families(simulations: Iterable[Observed], reviews: Mapping[str, Revie
         if (series := reviews.get(simulation.uid)) is None:
             continue
         for share in series.namespaces:
-            cost.add_metric((name, share.namespace), share.requested)
-            full_cost.add_metric((name, share.namespace), share.with_unallocated)
+            cost.add_metric((name, share.name), share.requested)
+            full_cost.add_metric((name, share.name), share.with_unallocated)
+        for share in series.label_values:
+            label_cost.add_metric((name, series.label, share.name), share.requested)
+            full_label_cost.add_metric((name, series.label, share.name), share.with_unallocated)
         for row in series.containers:
             for family, requests in ((present, row.present), (advised, row.advised)):
                 for resource, amount in requests.items():
                     family.add_metric((name, row.namespace, row.kind, row.workload, row.container, resource), amount)
         for table, count in series.omitted.items():
             omitted.add_metric((name, table), count)
-    return [saving, repairs, split, cost, full_cost, present, advised, omitted]
+    return [saving, repairs, split, cost, full_cost, label_cost, full_label_cost, present, advised, omitted]
 
 
 def _family(name: str, meaning: str, *labels: str) -> GaugeMetricFamily:
