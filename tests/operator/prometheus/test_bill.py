@@ -12,7 +12,7 @@ import pytest
 from stowplan_autoscaling.inputs.gpus import cards_of
 from support.commands import invoke
 from support.prometheus import PROMETHEUS, VICTORIA, serving
-from support.recorded_cluster import NAMESPACE, START, Life, RecordedCluster, container
+from support.recorded_cluster import NAMESPACE, Life, RecordedCluster, container
 
 LENGTH = 3600
 HALF = 1790
@@ -64,6 +64,12 @@ def shop():
     return cluster
 
 
+def without_honor_labels(line):
+    if not line.startswith("kube_"):
+        return line
+    return re.sub(r"\b(namespace|pod|container|node)=", r"exported_\1=", line).replace("{", '{pod="ksm",node="a",')
+
+
 TEAMS = {
     "resized": 2 * CORE,
     "unsized": 1.5 * CORE,
@@ -79,17 +85,19 @@ def recordings(tmp_path_factory):
     """Return a function that gives the folder with the recordings of the shop from one store."""
     folders = {}
 
-    def recorded(store):
-        if store not in folders:
+    def recorded(store, is_exported=False):
+        if (store, is_exported) not in folders:
             cluster, folder = shop(), tmp_path_factory.mktemp("bill")
+            if is_exported:
+                cluster.lines = list(map(without_honor_labels, cluster.lines))
             dump, history = cluster.write(folder)
             (folder / "prices.csv").write_text("type,price\nsize-8,0.8\nsize-4,0.8\n")
             with serving(history, folder / "store", store) as url:
                 words = ["snapshot", "--snapshot", dump, "--prometheus-url", url, *cluster.window]
                 invoke(*words, folder / "shop.stowplan")
                 invoke(*words, "--anonymize", folder / "anonymous.stowplan")
-            folders[store] = folder
-        return folders[store]
+            folders[store, is_exported] = folder
+        return folders[store, is_exported]
 
     return recorded
 
@@ -113,9 +121,9 @@ def costs(table, field="monthly"):
 
 @pytest.mark.slow
 @pytest.mark.every_case
-@pytest.mark.parametrize("store", [PROMETHEUS, VICTORIA])
-def test_a_team_pays_for_what_it_held_on_the_node_where_it_ran(recordings, store, tmp_path):
-    answer = plan(recordings(store), tmp_path, "--quick", "--by", "team")
+@pytest.mark.parametrize(("store", "is_exported"), [(PROMETHEUS, False), (VICTORIA, False), (PROMETHEUS, True)])
+def test_a_team_pays_for_what_it_held_on_the_node_where_it_ran(recordings, store, is_exported, tmp_path):
+    answer = plan(recordings(store, is_exported), tmp_path, "--quick", "--by", "team")
     (table,) = answer.tables
     assert costs(table) == pytest.approx(TEAMS, rel=0.1)
     assert sum(row["monthly"] for row in table.values()) == pytest.approx(BILL, rel=0.01)

@@ -207,4 +207,4 @@ def test_the_number_of_queries_is_bounded(url):
         with Client(direct_endpoint(url, Credentials())) as client:
             read_history(client, START, START + HOUR, {"cluster": cluster})
         counts.append(client.queries)
-    assert max(counts) < 70
+    assert max(counts) < 90

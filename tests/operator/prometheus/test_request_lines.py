@@ -24,6 +24,7 @@ TRIGGERS = {
     "kafka": {"topic": QUEUE, "consumerGroup": QUEUE},
     "aws-sqs-queue": {"queueURL": QUEUE},
 }
+OF_BILL = {Signal.HELD, Signal.POD_LABELS}
 SCALERS = [scaled_object("web", {"type": kind, "metadata": metadata}) for kind, metadata in TRIGGERS.items()]
 
 
@@ -66,7 +67,15 @@ def test_queries_in_parts_read_what_whole_ones_do_and_need_no_post(store, tmp_pa
     assert '"POST ' not in (tmp_path / "access.log").read_text()
     assert all(found[signal] for signal in (Signal.ONE_OFF_PODS, Signal.QUEUES, Signal.MEMORY, Signal.NEW_PODS_CPU))
     monkeypatch.setattr(request_lines, "_LONGEST", 10**6)
-    assert found == signals(store, stack)
+    whole = signals(store, stack)
+    # Only the whole cluster is billed.
+    assert found == {signal: series for signal, series in whole.items() if signal not in OF_BILL}
+
+
+def test_the_queries_of_the_bill_need_no_post(store, tmp_path):
+    with behind_nginx(store, tmp_path) as url:
+        assert signals(url, "exported").keys() >= OF_BILL
+    assert '"POST ' not in (tmp_path / "access.log").read_text()
 
 
 def test_a_query_of_any_length_is_answered(store, tmp_path):

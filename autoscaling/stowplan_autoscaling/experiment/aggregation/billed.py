@@ -31,6 +31,9 @@ def allocations_of(plan: Plan, simulated: Mapping[str, Rows]) -> dict[str, Alloc
     # A small run lacks most of the cluster, and the nodes of manifests alone are bought during the run.
     has_bill = plan.small_run is None and not (plan.first.spec.has_manifests_alone and before and before.shares)
     if before and has_bill and (ledger := read_ledger(plan.source)):
+        if plan.first.recording is None and not before.curves:
+            # Neither a history nor a run spans any time.
+            ledger = replace(ledger, over_time={})
         rows[plan.baseline] = _billed_rows(ledger, plan.by)
         for name in simulated.keys() - {plan.baseline}:
             rows[name] = _changed_rows(ledger, plan.by, before, simulated[name])

@@ -94,7 +94,7 @@ def ledger_of(
     return Ledger(
         monthly=rounded(float(monthly.mean())),
         entries=tuple(entries),
-        over_time=with_unallocated(curves, monthly) if recorded and monthly.any() else {},
+        over_time=with_unallocated(curves, monthly) if monthly.any() else {},
         fullness=_fullness(accounts, nodes, has_usage=history is not _NO_HISTORY),
     )
 
