@@ -14,8 +14,8 @@ inputs:
     description: Fails the step if the cost rises by more than this, as an amount a month (200) or a percentage (5%). Empty sets no limit.
     default: ""
   quick:
-    description: With true, only the workloads that the change can reach run, unless the rest of the cluster matters, as for --quick.
-    default: "false"
+    description: Only the workloads that the change can reach run, unless the rest of the cluster matters, as for --quick. With false, the whole cluster always runs.
+    default: "true"
   quiet:
     description: With true, a change that passes and leaves capacity alone gets the job summary, and only updates a comment that exists.
     default: "false"
@@ -53,8 +53,7 @@ runs:
     run: |
       # On a self-hosted runner, this Python does not find libpython by itself.
       export LD_LIBRARY_PATH="${PYTHON%/bin/*}/lib${LD_LIBRARY_PATH:+:$LD_LIBRARY_PATH}"
-      "$PYTHON" -m venv "$RUNNER_TEMP/stowplan"
-      "$RUNNER_TEMP/stowplan/bin/pip" install --quiet "$GITHUB_ACTION_PATH/../..[aws,devices]"
+      bash "$GITHUB_ACTION_PATH/install.sh"
   - id: plan
     name: Plan
     shell: bash

@@ -54,7 +54,7 @@ fi
 add_lines --base= "$BASE"
 add_lines --fail-on= "$FAIL_ON"
 add_lines --max-cost-increase= "${MAX_COST_INCREASE:-}"
-if is_true quick "${QUICK:-false}"; then arguments+=(--quick); fi
+if is_true quick "${QUICK:-true}"; then arguments+=(--quick); fi
 add_lines "" "$ARGS"
 
 folder=$(mktemp -d "$RUNNER_TEMP/stowplan-$NAME.XXXXXX")

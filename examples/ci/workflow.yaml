@@ -77,6 +77,5 @@ jobs:
         fail-on: harm,not-evaluated
         accept-label: capacity-reviewed
         quiet: true
-        quick: true
         results: stowplan-plan
         args: --snapshot=day.stowplan

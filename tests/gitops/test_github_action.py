@@ -179,8 +179,8 @@ def test_unusable_inputs_fail_before_anything_runs(action, inputs):
     assert (done.returncode, comments, done.stdout.startswith("::error::")) == (2, [], True)
 
 
-@pytest.mark.parametrize(("inputs", "is_quick"), [({}, False), ({"quick": "true"}, True)])
-def test_quick_is_passed_on_only_if_it_is_set(action, tmp_path, inputs, is_quick):
+@pytest.mark.parametrize(("inputs", "is_quick"), [({}, True), ({"quick": "false"}, False)])
+def test_quick_is_passed_on_unless_it_is_turned_off(action, tmp_path, inputs, is_quick):
     echo = tmp_path / "echo"
     echo.write_text('#!/bin/sh\necho "$@"')
     echo.chmod(0o755)
@@ -310,15 +310,32 @@ def test_a_run_that_was_overtaken_writes_no_comment(action, tmp_path):
 @pytest.mark.parametrize("file", ["action.yml", "adopt/action.yml"])
 @pytest.mark.parametrize("inherited", [[], ["/own"]])
 def test_each_step_lets_its_python_find_libpython(repository, tmp_path, file, inherited):
-    for name in ("x64/bin/python", "stowplan/bin/pip", "plan.sh", "adopt.sh"):
+    for name in ("install.sh", "plan.sh", "adopt/adopt.sh"):
         (tmp_path / name).parent.mkdir(parents=True, exist_ok=True)
         (tmp_path / name).write_text('#!/bin/sh\necho "$LD_LIBRARY_PATH"\n')
         (tmp_path / name).chmod(0o755)
     values = {"${{ steps.python.outputs.python-path }}": f"{tmp_path}/x64/bin/python"}
-    runner = {"RUNNER_TEMP": str(tmp_path), "GITHUB_ACTION_PATH": str(tmp_path), "LD_LIBRARY_PATH": "".join(inherited)}
+    folder = (tmp_path / file).parent
+    runner = {"RUNNER_TEMP": str(tmp_path), "GITHUB_ACTION_PATH": str(folder), "LD_LIBRARY_PATH": "".join(inherited)}
     seen = []
     for step in yaml.safe_load((repository / "deploy/github-action" / file).read_text())["runs"]["steps"]:
         own = {name: values.get(text, "") for name, text in step.get("env", {}).items()}
         command = ["bash", "-ec", step.get("run", "")]
         seen += subprocess.check_output(command, env=os.environ | runner | own, text=True).splitlines()
-    assert seen == [":".join([f"{tmp_path}/x64/lib", *inherited])] * 3
+    assert seen == [":".join([f"{tmp_path}/x64/lib", *inherited])] * 2
+
+
+def test_the_installer_downloads_nothing_without_a_hash_and_leaves_the_workspace(repository, tmp_path):
+    python = tmp_path / "python"
+    python.write_text(f'#!/bin/sh\necho "$PWD $*" >>{tmp_path}/calls\n[ -d bin ] || (mkdir bin && cp "$0" bin/uv)\n')
+    python.chmod(0o755)
+    runner = {"PYTHON": str(python), "RUNNER_TEMP": str(tmp_path)}
+    script = repository / "deploy/github-action/install.sh"
+    subprocess.run(["bash", script], env=os.environ | runner, cwd=repository, check=True)
+    calls = [line.split() for line in (tmp_path / "calls").read_text().splitlines()]
+    assert all(call[0].startswith(str(tmp_path)) for call in calls)
+    installs = [call for call in calls if "install" in call]
+    assert ["--require-hashes" in call or "--no-index" in call for call in installs] == [True] * 3
+    lists = [Path(word).read_text() for call in installs for word in call if word.endswith("requirements.txt")]
+    assert [("--hash=sha256:" in text, "://" in text) for text in lists] == [(True, False)] * 3
+    assert lists[0].startswith("uv==")

@@ -40,8 +40,7 @@ runs:
     run: |
       # On a self-hosted runner, this Python does not find libpython by itself.
       export LD_LIBRARY_PATH="${PYTHON%/bin/*}/lib${LD_LIBRARY_PATH:+:$LD_LIBRARY_PATH}"
-      "$PYTHON" -m venv "$RUNNER_TEMP/stowplan"
-      "$RUNNER_TEMP/stowplan/bin/pip" install --quiet "$GITHUB_ACTION_PATH/../../..[aws,devices]"
+      bash "$GITHUB_ACTION_PATH/../install.sh"
   - id: adopt
     name: Merge, check and propose
     shell: bash
