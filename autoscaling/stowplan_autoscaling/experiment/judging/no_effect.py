@@ -44,6 +44,9 @@ def no_effect(subject: Subject) -> NoEffect | None:
         return NoEffect(tuple(without_pods))
     if not changes or any(map(_replaces_pods, changes)) or not _has_same_runs(subject):
         return None
+    if not report.scope.is_whole_cluster and any(change.kind == "PodDisruptionBudget" for change in changes):
+        # A small run drains no node. It decides only for a budget that neither blocks drains nor exposes its pods.
+        return None
     is_rehearsed = any(rollout.candidate == candidate.name for rollout in report.review.rehearsed)
     has_side_effect = any(ruling.check != _SHORT_HISTORY for ruling in report.rulings_of(candidate.name, "price"))
     if is_rehearsed or subject.fixed() or has_side_effect:

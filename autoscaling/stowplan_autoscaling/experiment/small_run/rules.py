@@ -33,6 +33,7 @@ from stowplan_scheduler.resources import pod_requests
 
 from .neighbours import Neighbours
 from .room import NodeSet, SpareCapacity
+from .timing import is_timing_edit, protected_pods, why_drains_hurt, why_drains_wait
 
 if TYPE_CHECKING:
     from stowplan_autoscaling.diff.effects import Changes
@@ -72,11 +73,11 @@ def objections_to_simulation(loaded: LoadedSimulation) -> Iterator[str]:
 
 
 def objections_to_change(changes: Changes) -> Iterator[str]:
-    """Yield the changed settings that are more than the number, size, load or autoscaling of some pods."""
+    """Yield the changed settings that are more than the number, size, load, autoscaling or timing of some pods."""
     for record in changes.records:
         moves_pods = record.use is Use.PLACEMENT or (record.use is Use.TIMING and record.action == "changed")
         is_shared = not record.workloads and (record.use is not Use.ROLLOUT or record.target.kind == "Namespace")
-        if record.use.is_simulated and (moves_pods or is_shared):
+        if record.use.is_simulated and (moves_pods or is_shared) and not is_timing_edit(record):
             yield f"the change of {record.name} can affect other pods, or depends on them"
     if not edited_workloads(changes):
         yield "every workload would stay as the cluster has it"
@@ -138,6 +139,15 @@ class RunRules:
         self._room = SpareCapacity(recorded)
         self._edited = sorted(new.keys() & after.workloads.keys())
         self._peak_growth = sum(map(self._growth, self._edited), np.zeros(4))
+        self._retimed = sorted(
+            new.keys() & {record.workloads[0] for record in changes.records if is_timing_edit(record)}
+        )
+
+    def objections_to_timing(self) -> Iterator[str]:
+        """Yield the reasons why a service whose timing is edited may hold up drains, today or with the change."""
+        for name in self._retimed:
+            yield from why_drains_wait(name, self._after, self._new[name])
+            yield from why_drains_wait(name, self._before, self._old[name])
 
     def objections_to_room(self) -> Iterator[str]:
         """Yield the reasons why the pods may not find the room in the cluster that they had in the small run."""
@@ -163,6 +173,7 @@ class RunRules:
 
     def objections_to_verdict(self, resized: Collection[str]) -> Iterator[str]:
         """Yield the reasons why the cluster may show harm that the small run cannot."""
+        yield from self.objections_to_timing()
         excess = sum((_excess(self._new[name]) - _excess(self._old[name])).clip(min=0) for name in self._edited)
         neighbours = Neighbours(RecordedCluster(self._after))
         for name in self._edited:
@@ -172,12 +183,18 @@ class RunRules:
             is_replaced = name not in self._before.workloads or self._before.pod(name) != self._after.pod(name)
             new_pods = self._new[name].pods.max() if is_replaced else self._peak_growth[PODS]
             uses_more = (self._new[name].used.max(axis=0) > _MORE_USAGE * self._old[name].used.max(axis=0)).any()
-            if (is_replaced or uses_more or name in resized) and (
+            if (is_replaced or uses_more or name in resized or name in self._retimed) and (
                 found := neighbours.overcommit(name, max(new_pods, 1))
             ):
                 yield f"{found.workload} uses more {found.resource} than it requests, so {found.node} may run out of it"
             if self._is_drained(name) and self._loses_its_spare(name):
                 yield f"{name} is left without a spare replica, and its nodes are drained or lost"
+            if self._is_drained(name) and name in self._retimed:
+                if self._lacks_a_spare(name):
+                    yield f"{name} has no spare replica, and its nodes are drained or lost"
+                if name in queue_workers(self._after.loaded):
+                    yield f"{name} works off a queue, and its nodes are drained or lost"
+                yield from why_drains_hurt(name, self._before, self._after, self._new[name])
             if victim := self._victim_of(name):
                 yield f"new pods of {name} may preempt those of {victim}"
 
@@ -238,6 +255,14 @@ class RunRules:
             share_without_spare(new, self._after) > share_without_spare(old, self._before) + _LONGER
             or share_of_last_pod(new) > share_of_last_pod(old) + _LONGER
         )
+
+    def _lacks_a_spare(self, name: str) -> bool:
+        """Return whether the pods that a drain leaves are often too few for a service, or for its load."""
+        series, need = self._new[name], self._after.loaded.needs.get(name, ONE_POD)
+        # A drain may evict two pods at once, unless a budget forbids that.
+        left = np.clip(protected_pods(name, self._after, series.pods), series.ready - 2, series.ready - 1)
+        is_short = (left < need.ready) | (series.used[:, CPU] / _cpu_limit(self._after, name) > series.ready - 1)
+        return bool(series.shares @ (is_short & (series.ready > 0)) > _LONGER)
 
     def _victim_of(self, name: str) -> str:
         """Return a workload of lower priority on the same nodes. The scheduler preempts before a node can come."""

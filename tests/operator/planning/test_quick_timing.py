@@ -1,0 +1,163 @@
+"""Edits of a probe, a grace period, a strategy or a budget get a small run, which clears no harm."""
+
+import json
+from copy import deepcopy
+
+import pytest
+
+from stowplan_operator.recording import Contents, write_recording
+from stowplan_operator.snapshot.writing import SnapshotResult
+from support.commands import invoke
+from support.varied_clusters import cluster_named
+
+pytestmark = pytest.mark.slow
+
+# app-009 has three replicas and a budget, app-006 eight and none, and app-003 an HPA and a budget.
+SERVICE, UNPROTECTED, SCALED = "app-009", "app-006", "app-003"
+HTTP = {"httpGet": {"port": 8080}}
+
+
+def probe(name, kind="readinessProbe", **fields):
+    return "Deployment", name, lambda spec: app(spec).update({kind: HTTP | fields if fields else None})
+
+
+def grace(name, seconds, *, sleeps=False):
+    def edit(spec):
+        spec["template"]["spec"]["terminationGracePeriodSeconds"] = seconds
+        if sleeps:
+            app(spec)["lifecycle"] = {"preStop": {"sleep": {"seconds": seconds}}}
+
+    return "Deployment", name, edit
+
+
+def strategy(name, **fields):
+    return "Deployment", name, lambda spec: spec.update(strategy=fields)
+
+
+def budget(name, **fields):
+    return "PodDisruptionBudget", name, lambda spec: spec.update({"maxUnavailable": None} | fields)
+
+
+def app(spec):
+    return spec["template"]["spec"]["containers"][0]
+
+
+@pytest.fixture
+def plan(tmp_path):
+    """Return a function that plans one edit, and returns the scope and the candidate. `today` edits the cluster."""
+
+    def run(edit, *options, today=None, code=0):
+        cluster, history = cluster_named("small pods")
+        objects = deepcopy(cluster.objects)
+        if today:
+            today(objects)
+        contents = Contents(
+            taken=history.end, objects=objects, listing=SnapshotResult(), histories=[history], usage=None,
+            is_generated=True,
+        )  # fmt: skip
+        with (tmp_path / "day.stowplan").open("wb") as file:
+            write_recording(contents, file)
+        kind, name, change = edit
+        edited = deepcopy(
+            next(value for value in objects if (value["kind"], value["metadata"]["name"]) == (kind, name))
+        )
+        edited["metadata"] = {"namespace": edited["metadata"]["namespace"], "name": name}
+        change(edited["spec"])
+        (tmp_path / "edit.json").write_text(json.dumps(edited))
+        (tmp_path / "types.csv").write_bytes(cluster.catalog)
+        inputs = "--snapshot", tmp_path / "day.stowplan", "--catalog", tmp_path / "types.csv"
+        usual = "-f", tmp_path / "edit.json", "--results", tmp_path / "out", "-j1", "--seeds=1", "--no-report"
+        invoke("plan", *inputs, *usual, *options, code=code)
+        comparison = json.loads((tmp_path / "out/comparison.json").read_text())
+        return comparison["scope"], comparison["candidates"][1]
+
+    return run
+
+
+@pytest.mark.parametrize(
+    "edit",
+    [
+        probe(SERVICE, periodSeconds=4, initialDelaySeconds=12),
+        grace(UNPROTECTED, 60),
+        strategy(SERVICE, rollingUpdate={"maxSurge": 1, "maxUnavailable": 0}),
+        budget("app-013", maxUnavailable=2),
+    ],
+    ids=["probe", "grace period", "strategy", "budget"],
+)
+def test_an_everyday_edit_passes_with_a_small_run(plan, edit):
+    scope, candidate = plan(edit, "--quick", "--fail-on=harm,not-evaluated")
+    assert (scope["isWholeCluster"], candidate["outcome"]["word"]) == (False, "No harm found")
+
+
+def with_quota_for_a_surge(objects):
+    with_full_quota(objects, room=1)
+
+
+def with_full_quota(objects, room=0):
+    """Give the namespace of SERVICE a quota with room for some pods, and that service a surge of as many."""
+    pods = sum(value["kind"] == "Pod" and value["metadata"]["namespace"] == "team-3" for value in objects)
+    metadata = {"namespace": "team-3", "name": "team", "uid": "quota"}
+    objects.append(
+        {"apiVersion": "v1", "kind": "ResourceQuota", "metadata": metadata, "spec": {"hard": {"pods": pods + room}}}
+    )
+    service = next(value for value in objects if (value["kind"], value["metadata"]["name"]) == ("Deployment", SERVICE))
+    service["spec"]["strategy"] = {"rollingUpdate": {"maxSurge": room, "maxUnavailable": 1 - room}}
+
+
+@pytest.mark.parametrize(
+    ("edit", "today", "word"),
+    [
+        pytest.param(probe(SERVICE, initialDelaySeconds=3600), None, "Harm", id="never ready"),
+        pytest.param(probe(SCALED, initialDelaySeconds=400), None, "Harm", id="late scale-up"),
+        pytest.param(
+            probe(SERVICE, "livenessProbe", periodSeconds=1, failureThreshold=1), None, "Harm", id="killed"
+        ),
+        pytest.param(grace(SERVICE, 1800, sleeps=True), with_quota_for_a_surge, "Harm", id="old pods hold the quota"),
+        pytest.param(strategy(SERVICE, type="Recreate"), None, "Caution", id="Recreate"),
+        pytest.param(
+            strategy(SERVICE, rollingUpdate={"maxSurge": 1, "maxUnavailable": 0}), with_full_quota, "Harm", id="surge"
+        ),
+        pytest.param(budget(SERVICE, minAvailable=3), None, "Harm", id="no eviction"),
+    ],
+)  # fmt: skip
+def test_a_harmful_edit_has_the_same_verdict_with_and_without_quick(plan, edit, today, word):
+    _, quick = plan(edit, "--quick", "--fail-on=harm", code=3 if word == "Harm" else 0, today=today)
+    scope, whole = plan(edit, today=today)
+    assert scope["isWholeCluster"]
+    assert quick["outcome"]["word"] == whole["outcome"]["word"] == word
+
+
+def with_stated_need(objects):
+    service = next(value for value in objects if (value["kind"], value["metadata"]["name"]) == ("Deployment", SERVICE))
+    service["metadata"]["annotations"] = {"stowplan.io/min-ready": "3"}
+
+
+def with_own_period(objects):
+    for value in objects:
+        if value["kind"] in {"Deployment", "ReplicaSet"} and value["metadata"]["name"].startswith(UNPROTECTED):
+            app(value["spec"])["readinessProbe"]["periodSeconds"] = 5
+
+
+def with_second_budget(objects):
+    first = next(
+        value for value in objects if value["kind"] == "PodDisruptionBudget" and value["metadata"]["name"] == SERVICE
+    )
+    objects.append(first | {"metadata": first["metadata"] | {"name": "second", "uid": "second"}})
+
+
+@pytest.mark.parametrize(
+    ("edit", "today", "reason"),
+    [
+        (grace(SERVICE, 600), None, "may hold a node for minutes"),
+        (probe(SERVICE, periodSeconds=4), with_stated_need, "has no spare replica"),
+        (budget(SERVICE, maxUnavailable=3), None, "over a third of the pods"),
+        (probe(UNPROTECTED, initialDelaySeconds=50), None, "become ready much later"),
+        (probe(UNPROTECTED), with_own_period, "count as ready before they are"),
+        (probe(SCALED, "livenessProbe", initialDelaySeconds=40), None, "may kill"),
+        (budget(SERVICE, maxUnavailable="10%"), with_second_budget, "may block drains"),
+    ],
+)
+def test_the_whole_cluster_runs_where_drains_matter(plan, edit, today, reason):
+    scope, _ = plan(edit, "--quick", today=today)
+    assert scope["isWholeCluster"]
+    assert reason in scope["reason"]
