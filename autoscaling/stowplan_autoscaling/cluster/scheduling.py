@@ -41,6 +41,7 @@ from stowplan_scheduler.objects import PodCondition
 
 from .errors import ApiError, ConflictError, NotFoundError
 from .feed import Change, ChangeType
+from .like_pods import LikePods
 from .pods import FAILED, SUCCEEDED, ClusterPod
 from .storage import write_bindings
 
@@ -86,6 +87,7 @@ class SchedulerProcess:
         self._kernel = kernel
         self._server = server
         self._scheduler = scheduler
+        self._like_pods = LikePods(scheduler)
         self._cycle = cycle
         self._on_effect = on_effect
         self._on_decision = on_decision
@@ -161,6 +163,8 @@ class SchedulerProcess:
         self._look()
 
     def _tell(self, event: Event) -> None:
+        if isinstance(event, (ObjectUpdated, ObjectDeleted)) and isinstance(event.object, ClusterPod):
+            self._like_pods.changes(event.object, self._kernel.now, is_deleted=isinstance(event, ObjectDeleted))
         effects = self._scheduler.receive(event, self._kernel.now)
         if effects:
             self._carry_out(effects)
@@ -192,6 +196,8 @@ class SchedulerProcess:
             self._trying = None
             if self._on_decision is not None:
                 self._on_decision(pod, attempts.last_decision)
+            is_patched = any(isinstance(effect, PatchPodStatus) for effect in effects)
+            self._like_pods.tried(pod, self._kernel.now, is_patched=is_patched)
         self._carry_out(effects)
         self._look()
 
