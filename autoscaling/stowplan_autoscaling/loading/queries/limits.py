@@ -123,8 +123,8 @@ def _stated_bursts(demand: Sequence[Demand], container: str) -> ContainerBursts 
 
 def why_not_cleared(loaded: LoadedSimulation, workload: str, container: str, resource: str, limit: float) -> str | None:
     """Return why a limit, in cores or bytes, must not be advised; None if it adds no throttling and no OOM kill."""
-    manifest = next((each for each in loaded.objects if each.described == workload), None)
-    demand = _demand_of(loaded, workload)
+    manifest = loaded.find(workload)
+    demand = loaded.demand_of(workload)
     if manifest is None or not demand:
         return "its usage over time was not recorded"
     if resource == "memory":
@@ -147,7 +147,7 @@ def why_not_cleared(loaded: LoadedSimulation, workload: str, container: str, res
 
 def cleared_memory_limit(loaded: LoadedSimulation, workload: str, container: str) -> float:
     """Return the least limit to which a container's memory can be cut without a gap. It is infinite if none will do."""
-    worst = _worst_container(_demand_of(loaded, workload), container)
+    worst = _worst_container(loaded.demand_of(workload), container)
     if worst is None:
         return 0.0
     return math.inf if worst.still_grows else max(worst.needed_memory, worst.peak_memory, _ample_memory(worst))
@@ -212,7 +212,7 @@ def _service_gaps(loaded: LoadedSimulation, old: Manifest, new: Manifest, resour
     elif resource == "cpu":
         if is_tighter:
             yield from _burst_gaps(loaded, new, edit, is_run=is_run)
-    elif worst := _worst_container(_demand_of(loaded, name), edit.container):
+    elif worst := _worst_container(loaded.demand_of(name), edit.container):
         if is_tighter:
             yield from _peak_gaps(worst, name, edit, is_run=is_run)
         elif incident and edit.today < worst.needed_memory and may_still_kill(incident, edit.limit):
@@ -231,7 +231,7 @@ def _edits(before: Mapping[str, float], after: Mapping[str, float]) -> Iterator[
 
 
 def _burst_gaps(loaded: LoadedSimulation, workload: Manifest, edit: _Edit, *, is_run: bool) -> Iterator[Gap]:
-    cpu = _Cpu(loaded, workload, _demand_of(loaded, workload.described), edit.container)
+    cpu = _Cpu(loaded, workload, loaded.demand_of(workload.described), edit.container)
     possible = max(cpu.severity(each, edit.today, edit.limit) for each in (cpu.likely, cpu.largest))
     shown = cpu.severity(cpu.certain, edit.today, edit.limit) if is_run else 0.0
     # Where the run shows severe harm, it does not matter that there may be more.
@@ -288,10 +288,6 @@ def _init_gaps(old: Manifest, new: Manifest) -> Iterator[Gap]:
         if edit.limit < edit.today:
             reason = f"the init container {edit.container} of {new.described} may pass {_mebibytes(edit.limit)}"
             yield new_gap("memory-peak-unknown", reason, remedy="try it on one pod first", workloads=[new.described])
-
-
-def _demand_of(loaded: LoadedSimulation, workload: str) -> list[Demand]:
-    return [entry for entry in loaded.spec.demand if str(entry.target) == workload]
 
 
 class _Cpu:
