@@ -11,7 +11,7 @@ from benchmarks.typical_plan import served
 from stowplan_autoscaling.experiment import plan_of
 from stowplan_autoscaling.experiment.pricing.placement import Placement
 from stowplan_autoscaling.experiment.small_run.reach import reach_of
-from stowplan_autoscaling.fitting import Settings, Signal, fit
+from stowplan_autoscaling.fitting import Settings, Signal, fit, simulation
 from stowplan_operator.planning import Inputs, quick
 from stowplan_operator.recording import Contents, write_recording
 from stowplan_operator.snapshot.writing import SnapshotResult
@@ -123,6 +123,16 @@ def test_a_doubt_about_the_price_does_not_delay_the_answer_about_harm(plan):
     assert "would stop at it" not in result.stderr
     assert "move by more than 5%" in comparison["scope"]["reason"]
     assert added_cost(comparison) > 0
+
+
+@pytest.mark.slow
+def test_the_replay_and_the_short_run_of_today_share_one_load_of_the_snapshot(plan, monkeypatch):
+    calls, load = [], simulation.load_snapshot
+    monkeypatch.setattr(simulation, "load_snapshot", lambda *arguments: calls.append(arguments) or load(*arguments))
+    monkeypatch.setattr("stowplan_operator.planning.inquiry._LONG_REPLAY", 0)
+    result, _ = plan("--details", "--no-report", "--seeds=1")
+    assert "simulating some minutes of today's state" in result.stderr
+    assert len(calls) == 1
 
 
 @pytest.mark.slow
