@@ -5179,6 +5179,11 @@ spec:
                           x-kubernetes-int-or-string: true
                           maxLength: 64
                         maxProperties: 32
+                      by:
+                        description: Also export the cost by this label of pods or namespaces, such as team.
+                        type: string
+                        maxLength: 317
+                        pattern: ^([a-z0-9.-]{1,253}/)?[A-Za-z0-9][A-Za-z0-9_.-]{0,62}$
                       trials:
                         description: Simulate at most this many candidates beyond the first advice.
                         type: integer
