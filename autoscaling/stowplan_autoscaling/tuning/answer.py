@@ -22,7 +22,7 @@ from .rules import CPU, MEMORY
 from .sentences import totals
 from .settings import quantity
 from .usage import DAY
-from .wording import BY_HAND, COVERAGE, ELSEWHERE, LEFT_ALONE, evidence, how_to_resume, notes
+from .wording import BY_HAND, COVERAGE, ELSEWHERE, LEFT_ALONE, NOT_PATCHED, evidence, how_to_resume, notes
 
 CONTAINER: Final = Column("Container", "name")
 """The first column of the table of requests."""
@@ -81,7 +81,7 @@ def remarks_of(report: TuningReport, more_doubts: Sequence[str] = ()) -> list[Bl
         if title == COVERAGE:
             has_doubts = report.coverage and (report.coverage.notable_gaps or report.coverage.warnings)
             blocks.append(Listing(title, items, is_folded=not has_doubts))
-        elif title == LEFT_ALONE:
+        elif title in {LEFT_ALONE, NOT_PATCHED}:
             blocks.append(Listing(title, items, most=_CHANGES, least=_NOTES))
         else:
             # What the patches need from the user is never cut.

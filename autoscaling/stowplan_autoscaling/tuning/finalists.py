@@ -213,13 +213,17 @@ def _requests(subject: Subject, pod: PodModel, rules: Rules) -> list[Setting]:
             sizes.append(each._replace(cpu=workload.moved(each.container, CPU, each.cpu, wanted)) if is_sized else each)
         return start._replace(sizes=tuple(sizes))
 
+    def frees_all_it_cuts(setting: Setting) -> bool:
+        # Beside smaller sidecars, an init container keeps more of the main container's request.
+        return setting.cpu >= workload.floor(main.container, CPU, setting).amount
+
     main, floors = start.sizes[0], [least(each.container) for each in start.sizes[1:]]
     floor = max(_LEAST_UNDER_HPA, least(main.container) if workload.is_guaranteed else 0)
     floor = max(floor, workload.floor(main.container, CPU).amount)
     step = 1000 if workload.is_guaranteed and start.cpu % 1000 == 0 else 1
     smaller = [each for each in _REQUESTS if floor <= each <= 0.9 * start.cpu and not each % step]
     found = map(shrunk, reversed(smaller) if CPU in workload.shrinkable else ())
-    return [start, *filter(workload.admits, found)]
+    return [start, *(each for each in found if workload.admits(each) and frees_all_it_cuts(each))]
 
 
 def highest_target(workload: Workload, rules: Rules) -> int:

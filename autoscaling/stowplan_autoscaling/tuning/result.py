@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+from collections.abc import Iterable
 from typing import Final, Literal
 
 from stowplan_autoscaling.results.backtest import Backtest
@@ -25,6 +26,11 @@ class Edit(ReportPart, frozen=True, kw_only=True):
         return f"{self.field} {self.before} -> {self.after}"
 
 
+def edits_text(edits: Iterable[Edit]) -> str:
+    """Return some edits on one line."""
+    return ", ".join(edit.text for edit in edits)
+
+
 class ChangeReport(ReportPart, frozen=True, kw_only=True):
     """This is one piece of advice. `share` is its part of the saving, or of the freed requests if the cost stays.
 
@@ -42,7 +48,7 @@ class ChangeReport(ReportPart, frozen=True, kw_only=True):
     @property
     def text(self) -> str:
         """The edits on one line."""
-        return ", ".join(edit.text for edit in self.edits)
+        return edits_text(self.edits)
 
 
 class ResourceAdvice(ReportPart, frozen=True, kw_only=True):
@@ -72,7 +78,7 @@ class HeldBack(ReportPart, frozen=True, kw_only=True):
 
 
 class PresentRequests(ReportPart, frozen=True, kw_only=True):
-    """What a container requests today, in millicores and bytes, and the seconds of `history` that it has."""
+    """What a container requests and uses today, in millicores and bytes, and the seconds of `history` that it has."""
 
     workload: str
     container: str
@@ -80,6 +86,10 @@ class PresentRequests(ReportPart, frozen=True, kw_only=True):
     memory: int
     history: float = 0.0
     held_back: tuple[HeldBack, ...] = ()
+    cpu_limit: int = 0
+    memory_limit: int = 0
+    cpu_usage: int = 0
+    memory_usage: int = 0
 
 
 class ContainerAdvice(ReportPart, frozen=True, kw_only=True):
@@ -109,10 +119,15 @@ class Point(ReportPart, frozen=True, kw_only=True):
 
 
 class Note(ReportPart, frozen=True, kw_only=True):
-    """A Note says why something is not changed."""
+    """A Note says why something is not changed. `workload` is the one that it is about, if its subject is not.
+
+    `edits` are the values of advice that has evidence, and is held back for the sake of the rest of the cluster.
+    """
 
     subject: str
     reason: str
+    workload: str = ""
+    edits: tuple[Edit, ...] = ()
 
 
 class TuningReport(ReportPart, frozen=True, kw_only=True):

@@ -31,7 +31,19 @@ from .sizing import sizing_of
 from .subjects import Day, doubt_about_nodes, subjects_of
 from .trials import Run, Trial, Trials
 from .usage import Lookback
-from .validation import CLUSTER_GAIN, NO_SAVING, SCALING, SMALLER, Advice, Confirmed, Judge, described, is_dearer, saves
+from .validation import (
+    CLUSTER_GAIN,
+    FEWER,
+    NO_SAVING,
+    SCALING,
+    SMALLER,
+    Advice,
+    Confirmed,
+    Judge,
+    described,
+    is_dearer,
+    saves,
+)
 from .wording import churn, effect
 from .workloads import Inventory
 
@@ -102,7 +114,7 @@ class Search:
         """This run has the confirmed repairs without the savings."""
         self.doubt = ""
         """If this says why the runs cannot speak for the nodes, no cluster setting is advised."""
-        self.dropped = self.judge.dropped
+        self.dropped, self.withheld = self.judge.dropped, self.judge.withheld
         self.opportunities: dict[str, str] = {}
         self.points: list[tuple[str, Figures]] = []
         self.unfinished: list[str] = []
@@ -522,7 +534,7 @@ class Search:
             if name in drills and self.subjects[name].is_searched(setting):
                 subject = self.subjects[name]
                 settings[name] = subject.fallback if is_last else with_more_reserve(subject, setting)
-                self.dropped[f"fewer replicas of {name}"] = f"the loss of {drills[name]} would get worse"
+                self.dropped[FEWER.format(name)] = f"the loss of {drills[name]} would get worse"
                 self._needing_reserve.add(name)
         return self.judge.advice(settings)
 

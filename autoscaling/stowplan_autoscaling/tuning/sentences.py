@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterator, Mapping, Sequence
+from collections.abc import Iterable, Iterator, Mapping, Sequence
 from typing import TYPE_CHECKING, Final, NamedTuple
 
 from msgspec.structs import replace
@@ -27,6 +27,7 @@ from .settings import Setting
 from .sizing import short_history, used
 from .unpatched import operator_notes
 from .usage import WEEK, Lookback
+from .validation import PARTS
 
 if TYPE_CHECKING:
     from .quick.search import QuickSearch
@@ -68,11 +69,11 @@ def new_report(search: Search | QuickSearch, subjects: Mapping[str, Subject]) ->
         seeds=0,
         screened=0,
         trials=0,
-        dropped=notes_of(search.dropped),
+        dropped=given_up(search, search.dropped, subjects),
         history=history,
         notice=notice,
         has_short_history=bool(notice),
-        requests=present_requests(search.inventory, subjects.values()),
+        requests=present_requests(search.inventory, subjects, lookback),
         risk_resolution=lookback.resolution if lookback else 0.0,
     )
 
@@ -80,6 +81,15 @@ def new_report(search: Search | QuickSearch, subjects: Mapping[str, Subject]) ->
 def notes_of(reasons: Mapping[str, str]) -> tuple[Note, ...]:
     """Return reasons by subject as notes."""
     return tuple(Note(subject=subject, reason=reason) for subject, reason in reasons.items())
+
+
+def given_up(search: Search | QuickSearch, reasons: Mapping[str, str], workloads: Iterable[str]) -> tuple[Note, ...]:
+    """Return the reasons against parts of the advice as notes, each with its workload and the values to show."""
+    owners = {part.format(name): name for name in workloads for part in PARTS}
+    return tuple(
+        Note(subject=part, reason=reason, workload=owners.get(part, ""), edits=search.withheld.get(part, ()))
+        for part, reason in reasons.items()
+    )
 
 
 def by_hand(

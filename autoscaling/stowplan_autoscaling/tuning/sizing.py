@@ -115,7 +115,7 @@ def sizing_of(workload: Workload, use: WorkloadUse, rules: Rules) -> Sizing:
                 fault += f". It had {_shown(resource, earlier, before)} before that was lowered"
             if not fault:
                 sized = _shrunk(workload, sized, today.container, resource, wanted)
-                floored += _floored(workload, today, resource, wanted)
+                floored += _floored(workload, sized, today, resource, wanted)
                 continue
             fault = f"container {today.container} {fault}" if len(workload.today.sizes) > 1 else f"it {fault}"
             read = workload.changed_read(today.container, resource, before, after)
@@ -214,7 +214,8 @@ def _shrunk(workload: Workload, setting: Setting, container: str, resource: str,
     if resource not in workload.shrinkable or (resource == CPU and workload.hpa is not None):
         return setting
     today: Amount = getattr(next(each for each in setting.sizes if each.container == container), resource)
-    wanted = _in_whole_cores(workload, resource, today, max(wanted, workload.floor(container, resource).amount))
+    floor = workload.floor(container, resource, setting)
+    wanted = _in_whole_cores(workload, resource, today, max(wanted, floor.amount))
     while wanted <= (1 - _GAIN) * today.request:
         if workload.admits(
             smaller := _with(setting, container, resource, workload.moved(container, resource, today, wanted))
@@ -224,10 +225,10 @@ def _shrunk(workload: Workload, setting: Setting, container: str, resource: str,
     return setting
 
 
-def _floored(workload: Workload, today: Size, resource: str, wanted: int) -> Iterator[str]:
+def _floored(workload: Workload, setting: Setting, today: Size, resource: str, wanted: int) -> Iterator[str]:
     """Name the floor that keeps a request above what it would otherwise get."""
-    floor, request = workload.floor(today.container, resource), getattr(today, resource).request
-    if floor.reason and wanted < floor.amount and wanted <= (1 - _GAIN) * request:
+    floor, request = workload.floor(today.container, resource, setting), getattr(today, resource).request
+    if floor.reason and resource in workload.free and wanted < floor.amount and wanted <= (1 - _GAIN) * request:
         what = f"the {resource} of {today.container}" if len(workload.today.sizes) > 1 else f"its {resource}"
         yield f"{what} is not lowered below {quantity(resource, min(floor.amount, request))}: {floor.reason}"
 

@@ -1,4 +1,4 @@
-"""Advice that no patch applies and no run checks: the choices of Guaranteed pods, and the pods of operators."""
+"""Advice that no patch applies and no run checks: the choices of Guaranteed pods, and workloads set elsewhere."""
 
 from __future__ import annotations
 
@@ -46,7 +46,7 @@ def guaranteed_choice(workload: Workload, limits: Floors, use: WorkloadUse, pods
 
 
 def operator_notes(inventory: Inventory, lookback: Lookback | None, rules: Rules) -> Iterator[Note]:
-    """Yield what to set in the custom resources whose operators would undo a patch."""
+    """Yield what to set where no patch reaches, as in a custom resource whose operator would undo one."""
     for owner, workload in inventory.managed:
         use = lookback.workloads.get(workload.name) if lookback else None
         if use is None:
@@ -69,9 +69,10 @@ def operator_notes(inventory: Inventory, lookback: Lookback | None, rules: Rules
             pods = "its pods" if owner == workload.name else workload.name
             clauses.append(f"in this resource, set {edits} for {pods} (sized from usage, not simulated)")
         held += held_back(limited, use, sizing, rules)
-        clauses += [*sizing.by_hand, *filter(None, (why_held(workload, held), opportunity(workload, held)))]
+        clauses += [*sizing.by_hand, *sizing.floored]
+        clauses += filter(None, (why_held(workload, held), opportunity(workload, held)))
         if clauses:
-            yield Note(subject=owner, reason=joined(*clauses))
+            yield Note(subject=owner, reason=joined(*clauses), workload=workload.name)
 
 
 def _edits(workload: Workload, before: Setting, after: Setting) -> str:

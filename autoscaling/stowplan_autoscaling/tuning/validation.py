@@ -10,11 +10,12 @@ from typing import Final, NamedTuple
 from stowplan_autoscaling.experiment.judging.outcomes import NOT_RUNNING
 from stowplan_autoscaling.experiment.plan import Plan
 
-from .changes import Change
+from .changes import Change, change_of
 from .checks import Compared, Harm, risks
 from .figures import Figures
 from .finalists import WORTHWHILE, Subject
 from .holds import joined
+from .result import Edit
 from .rules import Rules
 from .settings import Setting
 from .trials import Run
@@ -25,6 +26,10 @@ CLUSTER_GAIN: Final = 0.02
 """A cluster setting must save this share, and all advice together must free it if the cost stays."""
 SCALING: Final = "CPU and replica settings of {}"
 SMALLER: Final = "smaller requests of {}"
+REPAIR: Final = "repair of {}"
+FEWER: Final = "fewer replicas of {}"
+PARTS: Final = (SCALING, SMALLER, REPAIR, FEWER)
+"""These are the subjects under which a part of a workload's advice is given up."""
 NO_SAVING: Final = "a riskier HPA would save no node"
 
 _MEMORY_MARGIN: Final = 0.1
@@ -58,6 +63,8 @@ class Judge:
     def __init__(self, plan: Plan, peak: Plan | None, subjects: Mapping[str, Subject], rules: Rules) -> None:
         self._plan, self._peak, self._subjects, self._rules = plan, peak, subjects, rules
         self.dropped: dict[str, str] = {}
+        self.withheld: dict[str, tuple[Edit, ...]] = {}
+        """The values of the dropped advice that harmed another workload, by subject."""
         self._selected: dict[str, Setting] = {}
 
     def advice(self, settings: Mapping[str, Setting]) -> Advice:
@@ -147,12 +154,15 @@ class Judge:
             subject, setting = self._subjects[name], settings[name]
             today, repaired = subject.workload.today, subject.sizing.repaired
             if subject.is_searched(setting):
-                self.dropped[SCALING.format(name)], settings[name] = harm.text, subject.fallback
+                part, reason, settings[name] = SCALING.format(name), harm.text, subject.fallback
             elif setting != repaired:
-                self.dropped[SMALLER.format(name)], settings[name] = harm.text, repaired
+                part, reason, settings[name] = SMALLER.format(name), harm.text, repaired
             else:
                 faults = joined(*subject.sizing.faults)
-                self.dropped[f"repair of {name}"], settings[name] = f"{faults}, but with more, {harm.text}", today
+                part, reason, settings[name] = REPAIR.format(name), f"{faults}, but with more, {harm.text}", today
+            is_for_another = harm.workload not in {"", name}
+            self.dropped[part] = reason
+            self.withheld[part] = change_of(subject.workload, settings[name], setting).edits if is_for_another else ()
         return self.advice(settings)
 
     def _blamed(self, advice: Advice, harms: Sequence[Harm]) -> dict[str, Harm]:

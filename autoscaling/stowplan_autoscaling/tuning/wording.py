@@ -15,7 +15,7 @@ from stowplan_autoscaling.text.durations import seconds
 from stowplan_autoscaling.text.terms import Term
 
 from .changes import Change
-from .result import Note, TuningReport
+from .result import Note, TuningReport, edits_text
 from .rules import ARM64, BALANCED, SPOT
 from .trials import Run
 
@@ -23,6 +23,7 @@ BY_HAND: Final = "By hand"
 ELSEWHERE: Final = "Outside the Kustomize component"
 COVERAGE: Final = "Coverage"
 LEFT_ALONE: Final = "Left alone"
+NOT_PATCHED: Final = "Values that are not patched"
 
 _NAMED_FIRST: Final = 2
 _MOST_NAMED: Final = 15
@@ -93,12 +94,14 @@ def how_to_resume(report: TuningReport) -> str:
 
 def notes(report: TuningReport) -> list[tuple[str, list[str]]]:
     """Return the report's lists of notes that are not empty, with their headings."""
+    withheld = [each for each in (*report.left_out, *report.dropped) if each.edits]
     found = (
         (BY_HAND, [sentence(f"{each.subject}: {each.manual}") for each in report.changes if each.manual]),
         (ELSEWHERE, [sentence(f"{each.subject}: {each.reason}") for each in report.by_hand]),
         ("Opportunities", _by_reason(report.opportunities)),
         ("Left out", _by_reason(report.left_out)),
         ("Dropped", _by_reason(report.dropped)),
+        (NOT_PATCHED, [f"{Key.parse(each.workload).path}: {edits_text(each.edits)}." for each in withheld]),
         (LEFT_ALONE, _by_reason(report.left_alone)),
         (COVERAGE, coverage_lines(report.coverage)),
     )

@@ -12,7 +12,7 @@ from stowplan_autoscaling.tuning.evidence import Evidence
 from stowplan_autoscaling.tuning.held_back import held_back, opportunity, why_held
 from stowplan_autoscaling.tuning.settings import Amount
 from stowplan_autoscaling.tuning.sizing import sizing_of
-from stowplan_autoscaling.tuning.usage import DAY, ContainerUse, LastChange, Lookback, ResourceUse, WorkloadUse
+from stowplan_autoscaling.tuning.usage import DAY, ContainerUse, LastChange, Lookback, ResourceUse, WorkloadUse, covers
 from support.recorded_cluster import START, hpa
 from support.tuning import deployment, prepared, simulation, usage
 
@@ -235,6 +235,22 @@ def test_a_repair_covers_what_is_usual_and_a_higher_peak_is_named(inventory):
 def test_shared_memory_holds_back_a_cut_and_a_mapped_program_does_not(inventory, mapped, codes):
     advised = Advised(inventory, "web", mapped_cache=mapped)
     assert (advised.requests[1], advised.codes) == (TODAY[1] if codes else CUT[1], codes)
+
+
+@pytest.mark.parametrize(("cache", "codes"), [(300 * MI, {"memory": "shared-memory"}), (150 * MI, {})])
+def test_without_the_mapped_series_a_working_set_of_mostly_cache_keeps_its_request(inventory, cache, codes):
+    advised = Advised(inventory, "web", unknown_cache=cache)
+    assert (advised.requests[1], advised.codes) == (TODAY[1] if codes else CUT[1], codes)
+    assert all("container_memory_mapped_file" in held.reason for held in advised.held)
+
+
+@pytest.mark.parametrize(
+    ("hours", "window", "is_covered"), [(1.2, 24, False), (0.95, 1, True), (0.8, 1, False), (22, 14 * 24, True)]
+)
+def test_a_window_counts_as_chosen_only_if_the_samples_cover_it_or_a_day(hours, window, is_covered):
+    # The first and the last sample span the whole window, with a gap between them.
+    use = WorkloadUse(seconds=window * HOUR, peak_cores=1, containers={"app": ContainerUse(seconds=hours * HOUR)})
+    assert covers(Lookback(seconds=window * HOUR, workloads={"web": use}), window * HOUR) == is_covered
 
 
 def test_mapped_cache_above_the_request_is_named_as_shared_memory(inventory):

@@ -122,3 +122,12 @@ def test_days_without_samples_are_no_history(kind, spans, days):
 def test_the_page_cache_adds_to_the_rss_or_else_to_the_working_set(facts, size):
     peaks = [series(amount * MI, fact=fact) for fact, amount in facts.items()]
     assert use(memory_peaks=peaks).containers["app"].memory_with_cache == size * MI
+
+
+@pytest.mark.parametrize(
+    ("facts", "size"),
+    [({"rss": 50, "cache": 900}, 250), ({"cache": 900}, 300), ({"rss": 50, "cache": 900, "mapped": 0}, 0), ({}, 0)],
+)
+def test_the_cache_in_a_working_set_is_unknown_without_the_mapped_series(facts, size):
+    peaks = [series(amount * MI, fact=fact) for fact, amount in facts.items()]
+    assert use(memory_peaks=peaks).containers["app"].unknown_cache == size * MI

@@ -12,8 +12,10 @@ from stowplan_autoscaling.fitting import Settings, fit, write_directory
 from stowplan_autoscaling.inputs.errors import InputError
 from stowplan_autoscaling.tuning import Budget, Rules
 from stowplan_autoscaling.tuning.checks import Harm
+from stowplan_autoscaling.tuning.containers import csv_of
 from stowplan_autoscaling.tuning.quick.saving import Saving
 from stowplan_autoscaling.tuning.quick.search import QuickSearch
+from stowplan_autoscaling.tuning.wording import NOT_PATCHED, notes
 from stowplan_operator.planning import Tuning, tune
 from support.recorded_cluster import hpa
 from support.simulations import write
@@ -190,6 +192,10 @@ def test_a_pool_that_begins_without_nodes_drains_such_a_job_too(retries, annotat
     report = quick(tmp_path, document, skip=["shop/report"])
     assert bool(report.changes) == is_advised
     assert ("CronJob shop/report is not retried" in reasons(report.left_out)) != is_advised
+    assert ('karpenter.sh/do-not-disrupt: "true"' in reasons(report.left_out)) != is_advised
+    values = [] if is_advised else ["shop/web: cpu 500m -> 70m, memory 1Gi -> 240Mi."]
+    assert dict(notes(report)).get(NOT_PATCHED, []) == values
+    assert ("(cpu 500m -> 70m, memory 1Gi -> 240Mi): nodes would be drained" in csv_of(report)) != is_advised
 
 
 KAFKA = {"apiVersion": "kafka.strimzi.io/v1beta2", "kind": "Kafka", "name": "main", "uid": "u"}
