@@ -9,8 +9,9 @@ from pathlib import Path
 from typing import Final, NamedTuple
 
 from stowplan_autoscaling.ecosystem.real_names import RealNames
+from stowplan_autoscaling.edits.folders import PATCHES_FOLDER, UNDO_FOLDER
 from stowplan_autoscaling.inputs.keys import Key
-from stowplan_autoscaling.text.blocks import Table
+from stowplan_autoscaling.text.blocks import Paragraph, Table
 from stowplan_autoscaling.text.durations import seconds
 from stowplan_autoscaling.tuning.answer import CONTAINER, answer_of
 from stowplan_autoscaling.tuning.curves import Replicas, WorkloadCurves, read_curves
@@ -46,10 +47,15 @@ _CPU: Final = _Resource(CPU, "CPU", "p95", "millicores", 1, 0.001)
 _MEMORY: Final = _Resource(MEMORY, "Memory", "peak", "MiB", _MIB, _MIB)
 
 
-def advice_section(report: TuningReport, folder: Path, charts: Charts, *more: Child, chart: Child = None) -> Markup:
-    """Return the section "Advice", with this table in the place of the terminal's."""
-    answer, names = answer_of(report), RealNames(report.rollouts)
+def advice_section(
+    report: TuningReport, folder: Path, charts: Charts, *more: Child, chart: Child = None, command: str = ""
+) -> Markup:
+    """Return the section "Advice", with this table in the place of the terminal's. `command` wrote its patches."""
+    answer, names = answer_of(report, command, offers_merge=bool(command)), RealNames(report.rollouts)
     blocks = [block for block in answer.blocks if not (isinstance(block, Table) and CONTAINER in block.columns)]
+    if command:
+        patches, undo = folder / PATCHES_FOLDER, folder / UNDO_FOLDER
+        blocks.append(Paragraph(f"The patches are in {patches}, and their undo is in {undo}."))
     table = _table(names.view(report), names.view(read_curves(folder)), charts)
     return answer_section("advice", replace(answer, blocks=blocks), *more, chart=chart, picture=Picture(table))
 
@@ -145,7 +151,7 @@ def _resource_cell(resource: _Resource, amounts: ResourceAdvice, curve: Curve | 
         tag("span", f" {', '.join(rest)}", class_="unit"),
         chart,
         data_label=resource.title,
-        data_value=str(amounts.request - amounts.advised_request),
+        data_value=str(amounts.request),
     )
 
 
@@ -199,5 +205,5 @@ def _replicas_cell(row: ContainerAdvice, replicas: Replicas | None, charts: Char
         charts.add(chart, f"Ready replicas over {seconds(replicas.seconds)}: {words} on average", is_small=True),
         edits,
         data_label="Replicas",
-        data_value=f"{before - after:.3f}",
+        data_value=f"{before:.3f}",
     )

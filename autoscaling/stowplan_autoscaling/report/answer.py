@@ -173,8 +173,8 @@ def _command(command: str) -> Child:
     if not command:
         return None
     needs_input = command.startswith("stowplan ")
-    code = tag("code", with_context(command), class_="command")
-    return [code, tag("p", _NEEDS_INPUT, class_="note") if needs_input else None]
+    code, button = tag("code", with_context(command), class_="command"), tag("button", "Copy", type="button")
+    return [tag("div", code, button, class_="copy"), tag("p", _NEEDS_INPUT, class_="note") if needs_input else None]
 
 
 def with_code(sentence: str) -> Child:

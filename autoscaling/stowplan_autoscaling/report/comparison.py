@@ -33,6 +33,7 @@ from . import (
     waiting,
     weeks,
 )
+from .advice_table import advice_section
 from .answer import html_of
 from .charts import Charts
 from .drills import drill_sections
@@ -43,6 +44,7 @@ from .page import page
 from .runs import load_runs
 from .sections import section, side_by_side
 from .sides import with_side_names
+from .steps import Steps
 
 _OF_NODES: Final = ("costs", "pending", "packing", "supply")
 """The sections that a small run has no figures for."""
@@ -53,7 +55,8 @@ def page_of(
     folder: Path,
     advice: TuningReport | None,
     drills: DrillReport | None,
-    made: date | None = None,
+    made: date | None,
+    steps: Steps,
 ) -> str:
     """The page as text."""
     # Everywhere on the page the baseline comes first, then the others by rank.
@@ -62,7 +65,7 @@ def page_of(
     comparison = replace(comparison, candidates=tuple(ordered))
     # The advice of `tune` refers to its candidates by their stored names.
     if advice is None:
-        comparison = with_side_names(comparison)
+        comparison, steps = with_side_names(comparison, steps)
     runs = load_runs(comparison, folder)
     pods = {one.name: [read_pods(run.folder, one.candidate.placeholders) for run in one.runs] for one in runs}
     names = comparison.real_names
@@ -74,7 +77,7 @@ def page_of(
     if (two_weeks := weeks.build(comparison, charts)) is not None:
         chart = tag("div", chart, two_weeks)
     sections = [
-        ("verdict", "Verdict", verdict.build(comparison, None if advice else chart, picture)),
+        ("verdict", "Verdict", verdict.build(comparison, None if advice else chart, picture, steps)),
         ("costs", "Who costs what", costs.build(comparison, charts)),
         ("time", "Over time", timeline.build(comparison, runs, documents)),
         ("pending", "Pending", pending.build(comparison, runs, pods, documents)),
@@ -94,14 +97,9 @@ def page_of(
     if (waits := jobs.build(comparison, runs)) is not None:
         sections.insert(2, ("jobs", "Jobs", waits))
     if advice is not None:
-        sections.insert(
-            0,
-            (
-                "advice",
-                "Advice",
-                tuning.build(advice, folder, palette.of_candidates(comparison), documents, charts, chart),
-            ),
-        )
+        curve = tuning.trade_off(advice, palette.of_candidates(comparison), documents)
+        content = advice_section(advice, folder, charts, curve, chart=chart, command=steps.tune_command)
+        sections.insert(0, ("advice", "Advice", content))
     if drills is not None:
         sections[1:1] = drill_sections(drills, documents)
     cluster = read_cluster_name(folder) or comparison.name

@@ -6,7 +6,6 @@ from datetime import date
 from pathlib import Path
 
 from stowplan_autoscaling.experiment.comparison import ComparisonReport
-from stowplan_autoscaling.experiment.wording.answer import answer_of
 from stowplan_autoscaling.results.survey import read_cluster_name
 from stowplan_autoscaling.tuning.result import TuningReport
 
@@ -15,17 +14,18 @@ from .advice_table import advice_section
 from .answer import answer_section
 from .charts import Charts
 from .page import page
+from .steps import Steps
 
 
 def first_answer_page(
-    comparison: ComparisonReport, folder: Path, advice: TuningReport | None, made: date | None = None
+    comparison: ComparisonReport, folder: Path, advice: TuningReport | None, made: date | None, steps: Steps
 ) -> str:
     """Return the page with the advice, if there is any, and the cluster's findings and costs, if they are known."""
     sections, charts = [], Charts()
     if advice is not None:
-        sections.append(("advice", "Advice", advice_section(advice, folder, charts)))
+        sections.append(("advice", "Advice", advice_section(advice, folder, charts, command=steps.tune_command)))
     if comparison.seeds:
-        answer, named = answer_of(comparison, with_costs=False), comparison.real_names.view(comparison)
+        answer, named = steps.answer_of(comparison), comparison.real_names.view(comparison)
         sections.append(
             ("verdict", "Verdict", answer_section("verdict", answer, picture=node_map.build(named, folder)))
         )

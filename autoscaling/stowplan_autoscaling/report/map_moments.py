@@ -9,13 +9,14 @@ from typing import Final, NamedTuple
 import numpy as np
 
 from stowplan_autoscaling.experiment.comparison import ComparisonReport
-from stowplan_autoscaling.experiment.measures.run_maps import maps_of_run
+from stowplan_autoscaling.experiment.measures.run_maps import maps_of_run, nearest_checks
 from stowplan_autoscaling.experiment.measures.run_tables import Floats, Held, number, read_rows
 from stowplan_autoscaling.experiment.measuring import read_measures
 from stowplan_autoscaling.experiment.wording.cost_tables import shown_candidate
 from stowplan_autoscaling.experiment.wording.parts import has_manifests_alone
 from stowplan_autoscaling.results.node_map import NodeMap, read_node_map
 from stowplan_autoscaling.results.records import TABLES, ClusterSample
+from stowplan_autoscaling.results.survey import SurveyedNode
 from stowplan_scheduler.timestamps import format_time, parse_time
 
 from .runs import CandidateRuns, RunFolder
@@ -30,15 +31,16 @@ class Moment(NamedTuple):
     title: str
     when: str
     maps: dict[str, NodeMap]
+    surveys: dict[str, dict[str, SurveyedNode]]
+    """Why each node stays, by candidate and name."""
 
 
 def moments_of(comparison: ComparisonReport, folder: Path, runs: Sequence[CandidateRuns]) -> list[Moment]:
     """Return the snapshot, if the answer is about it, and some moments of the baseline and the best candidate."""
     moments = []
     if comparison.nodes and (snapshot := read_node_map(folder)) is not None:
-        moments.append(
-            Moment(SNAPSHOT, "The real nodes and pods, as the snapshot has them.", {comparison.baseline: snapshot})
-        )
+        when, name = "The real nodes and pods, as the snapshot has them.", comparison.baseline
+        moments.append(Moment(SNAPSHOT, when, {name: snapshot}, {name: {node.name: node for node in comparison.nodes}}))
     shown = {one.name: one.shown for one in runs if one.shown is not None}
     best = shown_candidate(comparison)
     # The run of a change whose effect cannot be predicted would pass for a prediction.
@@ -81,7 +83,10 @@ def _of_runs(comparison: ComparisonReport, runs: dict[str, RunFolder]) -> list[M
         if has_manifests_alone(comparison):
             clock = f"minute {round(time / 60)}"
         when = f"Simulated at {clock}, {why} (seed {seeds}). {caveat}".rstrip()
-        moments.append(Moment(title, when, {name: own[index] for name, own in maps.items()}))
+        surveys = {
+            name: comparison.real_names.view(nearest_checks(str(run.folder), time)) for name, run in runs.items()
+        }
+        moments.append(Moment(title, when, {name: own[index] for name, own in maps.items()}, surveys))
     return moments
 
 

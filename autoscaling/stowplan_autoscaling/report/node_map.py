@@ -15,7 +15,7 @@ from stowplan_autoscaling.experiment.wording.nodes import keepers_of, stay_sente
 from stowplan_autoscaling.results.findings import chains, is_broken
 from stowplan_autoscaling.results.findings.causes.traits import Trait
 from stowplan_autoscaling.results.findings.wording import has_trait
-from stowplan_autoscaling.results.node_map import MapNode, NodeMap
+from stowplan_autoscaling.results.node_map import MapNode
 from stowplan_autoscaling.results.report import ReportPart
 from stowplan_autoscaling.results.survey import SurveyedNode
 from stowplan_autoscaling.text.one_line import shortened
@@ -63,6 +63,16 @@ class _Node(ReportPart, frozen=True, kw_only=True):
     marks: Sequence[int]
     could_go: bool
     why: str
+    causes: Sequence[str]
+    """The causes of the finding node-kept that count this node."""
+
+
+class _Highlight(NamedTuple):
+    """What a finding lights up on the `sides` that have it: some objects, or the nodes that a `cause` keeps."""
+
+    objects: Sequence[str]
+    cause: str
+    sides: list[str]
 
 
 class _Shape(NamedTuple):
@@ -93,7 +103,7 @@ def build(comparison: ComparisonReport, folder: Path, runs: Sequence[CandidateRu
         "firstMoment": first,
         "texts": packer.texts(),
         "marks": list(packer.marks),
-        "findings": [{"objects": objects} for objects in findings.values()],
+        "findings": [highlight._asdict() for highlight in findings.values()],
         "namespaces": list(colours.items()),
         "colours": {
             "others": palette.OTHERS,
@@ -151,11 +161,10 @@ class _Packer:
         return [names.view(text) for text in self._texts]
 
     def moment(self, moment: Moment) -> dict[str, object]:
-        surveyed = {node.name: node for node in self._comparison.nodes} if moment.title == SNAPSHOT else {}
-        sides = [self._side(name, node_map, surveyed) for name, node_map in moment.maps.items()]
-        return {"when": moment.when, "sides": sides}
+        return {"when": moment.when, "sides": [self._side(name, moment) for name in moment.maps]}
 
-    def _side(self, name: str, node_map: NodeMap, surveyed: Mapping[str, SurveyedNode]) -> dict[str, object]:
+    def _side(self, name: str, moment: Moment) -> dict[str, object]:
+        node_map, surveyed, is_real = moment.maps[name], moment.surveys[name], moment.title == SNAPSHOT
         in_use = {pod.node for pod in node_map.pods if not pod.belongs_to_node}
         places = {node.name: place for place, node in enumerate(node_map.nodes)}
         # Each pod is its name and its node, which is -1 while it is Pending.
@@ -171,10 +180,15 @@ class _Packer:
                 why=self._text(pod.why),
             )
             pods[shape].append((self._text(pod.name), places.get(pod.node, -1)))
-        nodes = [self._node(node, surveyed.get(node.name), is_empty=node.name not in in_use) for node in node_map.nodes]
+        nodes = [
+            self._node(node, surveyed.get(node.name), is_real=is_real, is_empty=node.name not in in_use)
+            for node in node_map.nodes
+        ]
         return {"name": name, "nodes": nodes, "pods": list(pods.items()), "broken": _broken(self._comparison, name)}
 
-    def _node(self, node: MapNode, surveyed: SurveyedNode | None, *, is_empty: bool) -> _Node:
+    def _node(self, node: MapNode, checked: SurveyedNode | None, *, is_real: bool, is_empty: bool) -> _Node:
+        # A run checks its nodes at other times than the map's, so only the snapshot's get marks.
+        surveyed, lead = (checked, "") if is_real else (None, "At the run's nearest check: ")
         marks = list(self._kept_by[node.name]) if surveyed else []
         if node.state in _STATE_MARKS:
             marks.append(_STATE_MARKS[node.state])
@@ -197,7 +211,8 @@ class _Packer:
             monthly=None if node.monthly is None else round(node.monthly, 2),
             marks=[self.marks.setdefault(mark, len(self.marks)) for mark in marks],
             could_go=surveyed is not None and surveyed.state == "spare",
-            why=stay_sentence(surveyed, self._comparison.node_groups) if surveyed else "",
+            why=lead + stay_sentence(checked, self._comparison.node_groups) if checked else "",
+            causes=_causes(checked) if checked else (),
         )
 
     def _text(self, text: str) -> int:
@@ -228,28 +243,40 @@ def _mib(amount: int) -> float:
     return amount // _MIB if amount % _MIB == 0 else round(amount / _MIB, 3)
 
 
-def _findings(comparison: ComparisonReport, moments: Sequence[Moment]) -> dict[str, list[str]]:
-    """Return the objects of each finding that has some on the map, by its text."""
+def _findings(comparison: ComparisonReport, moments: Sequence[Moment]) -> dict[str, _Highlight]:
+    """Return what each finding lights up, by its text, if the map has any of it."""
     names = comparison.real_names
     on_map: set[str] = set()
     for node_map in (node_map for moment in moments for node_map in moment.maps.values()):
         on_map.update(name for node in node_map.nodes for name in (f"Node {node.name}", f"NodePool {node.pool}"))
         on_map.update(f"Pod {pod.name}" for pod in node_map.pods)
         on_map.update(names.view(list({pod.owner for pod in node_map.pods})))
-    found = {}
+    surveys = [survey for moment in moments for survey in moment.surveys.values()]
+    causes = {cause for survey in surveys for node in survey.values() for cause in _causes(node)}
+    found: dict[str, _Highlight] = {}
     for candidate in comparison.candidates:
         for finding in chains(candidate.findings) if candidate.name in moments[0].maps else ():
-            if objects := [name for name in _objects(finding, comparison.nodes) if name in on_map]:
-                found[finding.text] = objects
+            objects = [name for name in _objects(finding, comparison.nodes) if name in on_map]
+            cause = finding.cause if finding.code == "node-kept" and not objects and finding.cause in causes else ""
+            if objects or cause:
+                found.setdefault(finding.text, _Highlight(objects, cause, [])).sides.append(candidate.name)
     return dict(list(found.items())[:_MOST_FINDINGS])
 
 
 def _objects(finding: Finding, surveyed: Sequence[SurveyedNode]) -> Sequence[str]:
-    """Return what a finding is about. For kept nodes, that is the nodes of the snapshot which its cause keeps."""
-    if finding.code == "node-kept":
-        kept = [node for node in surveyed if any(blocker.cause == finding.cause for blocker in node.blockers)]
-        return [f"Node {node.name}" for node in kept] or finding.objects
-    return finding.objects
+    """Return what a finding is about. For kept nodes, that is the nodes of the snapshot which it counts."""
+    if finding.code != "node-kept":
+        return finding.objects
+    kept = [node for node in surveyed if finding.cause in _causes(node)]
+    if "further" in finding.evidence:
+        # Such a finding leaves out the nodes that another cause keeps too.
+        kept = [node for node in kept if len(_causes(node)) == 1]
+    return [f"Node {node.name}" for node in kept]
+
+
+def _causes(node: SurveyedNode) -> list[str]:
+    """Return what keeps a node that could go, or could be cheaper."""
+    return sorted({blocker.cause for blocker in node.blockers}) if node.state != "needed" else []
 
 
 def _controls(moments: Sequence[str], first: int, resources: Mapping[str, str], findings: Sequence[str]) -> Markup:
@@ -277,6 +304,7 @@ def _controls(moments: Sequence[str], first: int, resources: Mapping[str, str], 
         tag("span", colourings, class_="buttons", role="group", aria_label="Colours"),
         tag("input", type="search", class_="map-search", placeholder=search, aria_label=search),
         finding if findings else None,
+        tag("select", class_="map-list", aria_label="Node"),
         class_="controls",
     )
 

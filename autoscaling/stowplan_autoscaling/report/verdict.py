@@ -6,7 +6,6 @@ from dataclasses import replace
 from typing import Final
 
 from stowplan_autoscaling.experiment.comparison import CandidateReport, ComparisonReport
-from stowplan_autoscaling.experiment.wording.answer import answer_of
 from stowplan_autoscaling.experiment.wording.cost_tables import shown_candidate
 from stowplan_autoscaling.experiment.wording.details import goal_blocks
 from stowplan_autoscaling.experiment.wording.labels import labels_of
@@ -16,18 +15,21 @@ from stowplan_autoscaling.text.blocks import Answer, Listing
 from . import palette
 from .answer import Picture, answer_section, bullets, folded, html_of
 from .markup import Child, Markup, tag
+from .steps import NO_STEPS, Steps
 
 CHANGES: Final = 6
 
 
-def build(comparison: ComparisonReport, chart: Child = None, picture: Picture | None = None) -> Markup:
+def build(
+    comparison: ComparisonReport, chart: Child = None, picture: Picture | None = None, steps: Steps = NO_STEPS
+) -> Markup:
     """Return the section."""
     # With two candidates, the answer lists the change, and its coverage names any field that the run did not use.
     others = comparison.candidates if len(comparison.candidates) > 2 else ()
     labels = labels_of(comparison)
     return answer_section(
         "verdict",
-        _with_changes(answer_of(comparison, with_costs=False), comparison),
+        _with_changes(steps.answer_of(comparison), comparison),
         folded("What each candidate changes", len(others), bullets([_candidate(one) for one in others])),
         folded("Goals", len(comparison.goals), html_of(goal_blocks(comparison, comparison.goals))),
         chart=chart,

@@ -7,13 +7,13 @@ from pathlib import Path
 from typing import TYPE_CHECKING
 
 from stowplan_autoscaling.experiment.comparison import ComparisonReport
-from stowplan_autoscaling.experiment.wording.answer import answer_of
 from stowplan_autoscaling.inputs.formats.result_files import write_result
 
 from . import weeks
 from .answer import answer_section
 from .charts import Charts
 from .page import page
+from .steps import NO_STEPS, Steps
 
 if TYPE_CHECKING:
     from stowplan_autoscaling.drills import DrillReport
@@ -27,13 +27,14 @@ def write_report(
     advice: TuningReport | None = None,
     *,
     made: date | None = None,
+    steps: Steps = NO_STEPS,
 ) -> None:
     """Writes the page about a comparison to `path`, the same bytes for the same comparison and runs.
 
     folder: of the comparison; the curves come from the runs in it. A run that is missing is left out.
     advice: that of `stowplan tune`, which then comes first. made: the date that the page shows. Raises OSError.
     """
-    write_result(Path(path), render(comparison, Path(folder), advice, made=made).encode())
+    write_result(Path(path), render(comparison, Path(folder), advice, made=made, steps=steps).encode())
 
 
 def render(
@@ -43,20 +44,23 @@ def render(
     drills: DrillReport | None = None,
     *,
     made: date | None = None,
+    steps: Steps = NO_STEPS,
 ) -> str:
     """The page as text."""
     if not comparison.scope.is_replayed or (advice is not None and not comparison.seeds):
         from .first_answer import first_answer_page
 
-        return first_answer_page(comparison, folder, advice, made)
+        return first_answer_page(comparison, folder, advice, made, steps)
     charts = Charts()
     if not comparison.seeds and (chart := weeks.build(comparison, charts)) is not None:
-        sections = [("verdict", "Verdict", answer_section("verdict", answer_of(comparison), chart=chart))]
+        sections = [
+            ("verdict", "Verdict", answer_section("verdict", steps.answer_of(comparison, with_costs=True), chart=chart))
+        ]
         return page("What would the change do?", "Decided without a replay of the window", sections, None, charts)
     if not comparison.seeds:
-        sections = [("verdict", "Verdict", answer_section("verdict", answer_of(comparison)))]
+        sections = [("verdict", "Verdict", answer_section("verdict", steps.answer_of(comparison, with_costs=True)))]
         return page("What would the change do?", "Decided without a simulation", sections, None, made=made)
     # Importing Bokeh takes longer than all of a review without runs.
     from .comparison import page_of
 
-    return page_of(comparison, folder, advice, drills, made)
+    return page_of(comparison, folder, advice, drills, made, steps)

@@ -162,6 +162,20 @@ class NodeRecord(NamedTuple):
     end: str
 
 
+class NodeCheck(NamedTuple):
+    """Why a node stayed at one of a run's checks. It has a row for each blocker, or one without a `cause`.
+
+    `state` is that of a `SurveyedNode`.
+    """
+
+    seconds: float
+    node: str
+    state: str
+    cause: str
+    object: str
+    detail: str
+
+
 class SupplyRecord(NamedTuple):
     """A decision of the node-supply loop, or that it wanted to and could not.
 
@@ -282,6 +296,7 @@ Row = (
     | PodRecord
     | NodeRecord
     | SupplyRecord
+    | NodeCheck
 )
 
 TABLES: Final[dict[type[Row], str]] = {
@@ -295,6 +310,7 @@ TABLES: Final[dict[type[Row], str]] = {
     PodRecord: "pods.csv",
     NodeRecord: "nodes.csv",
     SupplyRecord: "supply.csv",
+    NodeCheck: "series/node_checks.csv",
 }
 """The file of each table in a results folder."""
 

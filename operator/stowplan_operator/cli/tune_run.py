@@ -99,7 +99,7 @@ def run_tune(options: Mapping[str, Any], commands: PrintedCommands, *, has_histo
             _print(result, merge, options, commands)
             if not options["no_report"]:
                 with _errors(root), optional_report(root / REPORT_PAGE):
-                    write_page(result, root)
+                    write_page(result, root, shlex.join(["stowplan", "tune", *options["repeated_options"]]))
     return terminal.stop.exit_code if terminal.is_stopped() else 0
 
 

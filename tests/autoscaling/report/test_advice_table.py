@@ -17,8 +17,8 @@ from .opened_pages import NARROW, WIDE, opened
 MIB = 2**20
 
 
-def container(name, cut, hpa_edits=()):
-    cpu = ResourceAdvice(request=1800, advised_request=1800 - cut, limit=2000, advised_limit=2000, usage=400)
+def container(name, cut, hpa_edits=(), request=1800):
+    cpu = ResourceAdvice(request=request, advised_request=request - cut, limit=2000, advised_limit=2000, usage=400)
     memory = ResourceAdvice(request=512 * MIB, advised_request=512 * MIB, limit=0, advised_limit=0, usage=300 * MIB)
     return ContainerAdvice(
         workload=f"Deployment shop/{name}", container="app", cpu=cpu, memory=memory, hpa_edits=hpa_edits, share=0.01
@@ -29,8 +29,8 @@ def write(folder, *, has_curves=True):
     target = Edit(field="target", before="50%", after="65%")
     rows = [
         container("web", 1230, (target,)),
-        container(HOSTILE, 5),
-        *(container(f"job-{n}", 10 + n) for n in range(12)),
+        container(HOSTILE, 50, request=100),
+        *(container(f"job-{n}", 30 - n, request=1900 + n) for n in range(12)),
     ]
     points = tuple(Point(name=name, cost=1, replica_hours=1, cpu=1, memory=1, risk=0) for name in ("current", "tuned"))
     report = TuningReport(
@@ -79,7 +79,7 @@ def test_the_advice_has_its_charts_and_can_be_sorted_and_filtered(browser, tmp_p
         page.get_by_role("button", name="Show more").click()
         assert rows.count() == 14
         page.get_by_role("button", name="CPU request").click()
-        assert "shop/job-11" in rows.nth(1).inner_text()
+        assert "shop/job-11" in rows.first.inner_text()
         page.get_by_role("button", name="CPU request").click()
         assert HOSTILE in rows.first.inner_text()
         page.get_by_role("searchbox").fill("JOB-1")

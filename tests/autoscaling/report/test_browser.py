@@ -20,6 +20,12 @@ if TYPE_CHECKING:
 
 SHOWN = """() => { const found = []; stowplan.drawn.forEach(figures => { for (const plot of figures.roots())
   if (plot.x_range.name === 'time') found.push(plot.x_range.end - plot.x_range.start); }); return found; }"""
+PRINTED = """() => { dispatchEvent(new Event('beforeprint'));
+  const found = Array.from(document.querySelectorAll('.plot')).filter(place => place.offsetWidth).map(place => {
+    const copy = place.querySelector('.printed');
+    const pixels = copy?.getContext('2d').getImageData(0, 0, copy.width, copy.height).data;
+    return place.offsetWidth <= 700 && Math.abs(copy?.width - place.offsetWidth) < 2 && pixels.some(Boolean); });
+  dispatchEvent(new Event('afterprint')); return found; }"""
 INK = """() => { const plot = Array.from(stowplan.drawn.values())[0].roots()[0];
   return ['', plot.left[0].major_label_text_color, getComputedStyle(document.body).backgroundColor]; }"""
 
@@ -105,7 +111,7 @@ def test_tabs_follow_each_other_by_mouse_and_by_keyboard(browser: Browser, shop:
 
 @pytest.mark.slow
 def test_zoom_moves_all_figures_over_time(browser: Browser, shop: Written) -> None:
-    """By buttons and by dragging; those that are drawn later, too."""
+    """By buttons and by dragging; those that are drawn later, too. A double click goes back."""
     day = 86_400_000
 
     def widths() -> set[float]:
@@ -137,6 +143,8 @@ def test_zoom_moves_all_figures_over_time(browser: Browser, shop: Written) -> No
         page.mouse.up()
         (found,) = widths()
         assert 0.2 * day < found < 0.35 * day
+        place.dblclick(position={"x": 300, "y": 60})
+        assert widths() == {day}
 
 
 @pytest.mark.slow
@@ -217,7 +225,9 @@ def test_a_finger_scrolls_the_page_over_figures(browser: Browser, shop: Written)
 def test_the_page_prints(browser: Browser, shop: Written) -> None:
     """To a PDF with its figures in it, without what only a screen needs."""
     with opened(browser, shop) as watched:
-        watched.read()
+        # The reader has not scrolled to them.
+        eventually(watched.page, PRINTED, lambda figures: len(figures) > 10 and all(figures))
+        assert watched.page.locator(".printed").count() == 0
         watched.page.emulate_media(media="print")
         assert not watched.page.locator("nav").is_visible()
         assert not watched.page.locator("#time [role=tablist]").is_visible()

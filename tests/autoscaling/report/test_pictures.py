@@ -100,6 +100,9 @@ def test_a_search_a_namespace_and_a_finding_highlight_their_objects(browser, exa
         nodes = example.comparison.nodes
         kept = {node.name for node in nodes if any(blocker.cause == "do-not-disrupt" for blocker in node.blockers)}
         assert {tile.get_attribute("data-name") for tile in page.locator(".tile.lit").all()} == kept != set()
+        # Two more nodes have this cause beside another, and the finding does not count them.
+        page.locator("#verdict li", has_text="Five nodes are not needed").get_by_text("Show on the map").first.click()
+        assert page.locator(".tile.lit").count() == 5
         page.locator(".map-finding").select_option("")
         assert (page.locator(".dim").count(), status.inner_text()) == (0, "")
 

@@ -245,7 +245,7 @@ def test_without_the_mapped_series_a_working_set_of_mostly_cache_keeps_its_reque
 
 
 @pytest.mark.parametrize(
-    ("hours", "window", "is_covered"), [(1.2, 24, False), (0.95, 1, True), (0.8, 1, False), (22, 14 * 24, True)]
+    ("hours", "window", "is_covered"), [(1.2, 24, False), (26 / 60, 0.5, True), (0.8, 1, False), (22, 14 * 24, True)]
 )
 def test_a_window_counts_as_chosen_only_if_the_samples_cover_it_or_a_day(hours, window, is_covered):
     # The first and the last sample span the whole window, with a gap between them.

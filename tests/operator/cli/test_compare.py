@@ -92,7 +92,7 @@ def test_each_finished_run_is_told_on_standard_error(done: tuple[str, Path, Resu
     """Where nobody looks at a bar."""
     told = done[2].stderr.splitlines()
     assert len(told) == 6
-    assert told[-1].endswith("finished seed 2")
+    assert told[-1].endswith("finished seed 1")
 
 
 @pytest.mark.slow

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from collections import defaultdict
 from collections.abc import Mapping, Sequence
-from typing import TYPE_CHECKING, Final
+from typing import TYPE_CHECKING, Final, cast
 
 import numpy as np
 from msgspec.structs import replace
@@ -20,11 +20,13 @@ from stowplan_autoscaling.results.node_map import MapNode, MapPod, NodeMap, Usag
 from stowplan_autoscaling.results.records import (
     TABLES,
     AttemptRecord,
+    NodeCheck,
     NodeRecord,
     NodeSample,
     PodRecord,
     WorkloadSample,
 )
+from stowplan_autoscaling.results.survey import NodeBlocker, NodeState, SurveyedNode
 
 from .footprints import amounts_of, price_share, with_unallocated
 from .run_tables import DamagedTableError, Held, number, read_rows
@@ -136,6 +138,23 @@ def maps_of_run(folder: str, nodes: Sequence[MapNode], moments: Sequence[float])
         pods = _with_reasons(folder, with_usage(pods, usage), moment)
         maps.append(NodeMap(nodes=tuple(present.values()), pods=tuple(pods)))
     return maps
+
+
+def nearest_checks(folder: str, moment: float) -> dict[str, SurveyedNode]:
+    """Return each node's state and blockers at that check of a run which is nearest to a moment."""
+    nodes: dict[str, SurveyedNode] = {}
+    checked_at: dict[str, str] = {}
+    rows = read_rows(folder, TABLES[NodeCheck], *NodeCheck._fields)
+    for seconds, name, state, cause, about, detail in sorted(rows, key=lambda row: abs(float(row[0]) - moment)):
+        if checked_at.setdefault(name, seconds) != seconds:
+            continue
+        node = nodes.get(name) or SurveyedNode(
+            name=name, pool="", instance_type="", capacity_type="", cpu=0, memory=0, monthly=None,
+            state=cast(NodeState, state),
+        )  # fmt: skip
+        blockers = (*node.blockers, NodeBlocker(cause=cause, object=about, detail=detail)) if cause else ()
+        nodes[name] = replace(node, blockers=blockers)
+    return nodes
 
 
 def _usage_at(folder: str, moments: Sequence[float]) -> list[dict[str, Usage]]:

@@ -111,4 +111,5 @@
   // A chart is drawn when it first has a size, so that hidden rows and tabs cost nothing.
   const sizes = new ResizeObserver(entries => entries.forEach(entry => draw(entry.target)));
   document.querySelectorAll("[data-chart]").forEach(place => sizes.observe(place));
+  window.addEventListener("redraw", () => document.querySelectorAll("[data-chart]").forEach(draw));
 })();

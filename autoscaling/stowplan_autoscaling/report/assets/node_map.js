@@ -107,6 +107,7 @@
       side.pending = [];
       side.nodes.forEach(node => {
         node.pods = [];
+        node.side = side.name;
       });
       const pods = side.pods.flatMap(([[owner, cpu, memory, gpus, cpuUsed, memoryUsed, why], alike]) =>
         alike.map(([name, host]) => ({
@@ -464,6 +465,15 @@
     );
   }
 
+  // Tiles can be too small to hit, so a list selects the same nodes.
+  function drawList() {
+    const groups = sides().map(side => {
+      const options = side.nodes.map(node => Object.assign(new Option(node.name), {node}));
+      return Object.assign(element("optgroup", "", options), {label: side.name});
+    });
+    part("list").replaceChildren(new Option("Select a node"), ...groups);
+  }
+
   function details({nodes, pod}) {
     const [node] = nodes,
       line = (...texts) => element("p", "", ...texts);
@@ -476,7 +486,7 @@
               .find(side => side.pending.includes(pod))
               .pending.find(other => other.owner === pod.owner && other.why)?.why);
       const where = pod.node ? [", on ", link(pod.node.name, {nodes: [pod.node]}), ". "] : ", Pending. ";
-      return [element("h3", "", `Pod ${pod.name}`), line(pod.owner, where, why || ""), podTable([pod])];
+      return [element("h3", "", `Pod ${pod.name}`), line(pod.owner, where, why || ""), line(node?.why ?? ""), podTable([pod])];
     }
     const facts = joined(typeOf(node), node.pool, node.zone, monthly(nodes));
     if (nodes.length > 1) return [element("h3", "", `${nodes.length} alike nodes`), line(facts), nodeTable(nodes)];
@@ -492,10 +502,11 @@
     ];
   }
 
-  function select(selection) {
+  function select(selection, movesFocus = true) {
     const opener = state.selected?.nodes[0]?.name;
     state.selected = selection;
     drawMap();
+    if (movesFocus) part("list").selectedIndex = 0;
     const panel = part("details");
     panel.hidden = !selection;
     if (selection) {
@@ -504,7 +515,7 @@
         ...details(selection),
       );
       panel.scrollTop = 0;
-      panel.focus({preventScroll: true});
+      if (movesFocus) panel.focus({preventScroll: true});
     } else if (panel.contains(document.activeElement) || document.activeElement === document.body) {
       Array.from(root.querySelectorAll(".tile"))
         .find(one => one.dataset.name === opener)
@@ -539,11 +550,12 @@
       control = part("finding");
     control.value = number;
     if (!finding) return highlight(control, null);
-    const objects = new Set(finding.objects);
+    const objects = new Set(finding.objects),
+      isKept = node => finding.sides.includes(node.side) && node.causes.includes(finding.cause);
     highlight(
       control,
       pod => objects.has(pod.owner) || objects.has(`Pod ${pod.name}`),
-      node => objects.has(`Node ${node.name}`) || objects.has(`NodePool ${node.pool}`),
+      node => objects.has(`Node ${node.name}`) || objects.has(`NodePool ${node.pool}`) || isKept(node),
     );
   }
 
@@ -551,6 +563,7 @@
     state.moment = Number(number);
     state.selected = null;
     select(null);
+    drawList();
   });
   choice("resource", resource => {
     state.resource = resource;
@@ -574,6 +587,10 @@
       highlight(entry, isOn ? null : pod => (name ? pod.namespace === name : !colours.has(pod.namespace)));
     }),
   );
+  part("list").addEventListener("change", event => {
+    const {node} = event.target.selectedOptions[0];
+    select(node ? {nodes: [node]} : null, false);
+  });
   part("finding")?.addEventListener("change", event => showFinding(event.target.value));
   document
     .querySelectorAll("[data-finding]")
@@ -581,4 +598,5 @@
   part("table").addEventListener("toggle", () => part("table").open && drawTable());
   root.addEventListener("keydown", event => event.key === "Escape" && state.selected && select(null));
   drawMap();
+  drawList();
 })();

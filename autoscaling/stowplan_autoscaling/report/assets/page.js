@@ -1,4 +1,4 @@
-// The page: tabs, colours, what figures show. Figures are drawn when they come into view.
+// The page: tabs, colours, what figures show. Figures are drawn when their section or tab is open.
 "use strict";
 (function () {
   const all = (selector, within) => Array.from((within || document).querySelectorAll(selector));
@@ -53,9 +53,10 @@
 
   // ---- drawing ----------------------------------------------------------------------------------------------------
 
-  const waiting = new IntersectionObserver(entries => {
-    for (const entry of entries) if (entry.isIntersecting) draw(entry.target.dataset.figures);
-  }, {rootMargin: "600px"});
+  // Bokeh builds a figure asynchronously, and printing does not wait. So a figure is drawn as soon as it has a size.
+  const waiting = new ResizeObserver(entries => {
+    for (const entry of entries) if (entry.contentRect.width) setTimeout(draw, 0, entry.target.dataset.figures);
+  });
 
   function draw(identity) {
     if (drawn.has(identity)) return;
@@ -75,6 +76,7 @@
     figures.roots().forEach(plot => {
       const index = roots.indexOf(plot.id);
       elements[index] = places.find(place => place.dataset.root === String(index));
+      elements[index].addEventListener("dblclick", () => plot.x_range.name === "time" ? move("all") : plot.x_range.reset());
     });
     const standing = figures.roots().map(plot => elements[roots.indexOf(plot.id)]);
     Bokeh.embed.add_document_standalone(figures, standing[0], standing, false);
@@ -233,12 +235,37 @@
     setScheme(button.dataset.theme);
   }));
   setScheme(remembered() || "auto");
+
+  // Printing does not wait for a chart to follow its new size, so the page takes the paper's width and redraws first.
+  // Chromium prints Bokeh's layers blank if they are painted now, so a copy of each figure is printed.
   window.addEventListener("beforeprint", () => {
-    all(".plot").filter(place => place.offsetParent !== null).forEach(place => draw(place.dataset.figures));
-    const before = root.dataset.scheme;
+    const before = root.dataset.scheme || "auto", copies = [];
+    root.classList.add("printing");
     setScheme("light");
-    window.addEventListener("afterprint", () => setScheme(before || "auto"), {once: true});
+    window.dispatchEvent(new Event("redraw"));
+    for (const plot of Array.from(drawn.values()).flatMap(figures => figures.roots())) {
+      const view = Bokeh.index.find_one(plot);
+      if (!view?.el.offsetWidth) continue;
+      view.compute_layout();
+      view.paint();
+      const copy = view.export().canvas;
+      copy.className = "printed";
+      view.el.before(copy);
+      copies.push(copy);
+    }
+    window.addEventListener("afterprint", () => {
+      copies.forEach(copy => copy.remove());
+      root.classList.remove("printing");
+      setScheme(before);
+    }, {once: true});
   });
+
+  // The clipboard's own interface is missing on a page that is served without TLS.
+  all(".copy button").forEach(button => button.addEventListener("click", () => {
+    getSelection().selectAllChildren(button.previousElementSibling);
+    if (document.execCommand("copy")) button.textContent = "Copied";
+    button.addEventListener("blur", () => { button.textContent = "Copy"; }, {once: true});
+  }));
   all(".plot").forEach(place => waiting.observe(place));
 
   function unfold(hash) {

@@ -191,7 +191,7 @@ class Display:
             self._status = f"{self._title}: evaluating the runs"
         self._advance(self._title, self._share, f"{count} runs")
         if has_ended and cell.seed in self.seeds and self._title == "comparing":
-            self.log(f"{cell.candidate}: finished seed {self.seeds.index(cell.seed) + 1}")
+            self.log(f"{cell.candidate}: finished seed {cell.seed}")
         elif has_ended and not self._has_steps and self._title == "comparing":
             self.log(f"{cell}: finished, {count}")
 
