@@ -28,6 +28,7 @@ from stowplan_autoscaling.results import (
     Waiting,
     WorkloadSample,
 )
+from stowplan_autoscaling.results.records import NodeCheck
 from stowplan_autoscaling.streams import Streams
 
 WORKLOAD = "Deployment shop/web"
@@ -64,6 +65,7 @@ def _sample(recorder: Recorder, seconds: float, number: int, used: float) -> Non
     pod, ready = f"shop/web-{number}", number - 1
     recorder.event(EventRecord(seconds, "default-scheduler", "Normal", "Scheduled", f"Pod {pod}", "Assigned: ✓"))
     recorder.row(SupplyRecord(seconds, "ScaleUp", "plain", 1, 1, "NoRoom", False, ""))
+    recorder.row(NodeCheck(seconds, "plain-1", "needed", "", "", ""))
     recorder.row(PoolSample(seconds, "plain", 1, 0, 0, 0.5, number, used, 1.0, 4.0, 0.0, 0, 0, 0, 0))
     recorder.row(
         NodeRecord(
