@@ -34,8 +34,9 @@ def build(comparison: ComparisonReport, charts: Charts) -> Markup:
     return section(
         "costs",
         "Who costs what",
-        "Pods pay for the share of their node's CPU and memory that they request, and the rest is unallocated. "
-        f"Idle is requested and not used. Amounts are means over the run.{changes}",
+        "Pods pay for the share of their node's CPU and memory that they request, and in a real cluster also for "
+        "what they use above that. The rest is unallocated. "
+        f"Idle is requested and not used. Amounts are means over the window.{changes}",
         _over_time(comparison, [one for one in comparison.candidates if one.is_baseline or one is first], charts),
         share_out if comparison.currency and cost_tables.tables_of(first) else None,
         tabs("costs", shown, group="costs") if len(shown) > 1 else shown[0].content,
