@@ -1,5 +1,6 @@
 """Controls, rehearsals and trials of fixes that ran ahead give the answer and the files of one job."""
 
+import os
 import shutil
 from multiprocessing import active_children
 
@@ -8,6 +9,8 @@ import pytest
 from stowplan_autoscaling.experiment import plan_of, short_runs
 from stowplan_autoscaling.experiment.executors import run_queue
 from stowplan_operator.planning import first_answer
+from support.commands import invoke
+from support.drill_clusters import Cluster
 from support.experiments import contents
 from support.placebo_trial import PACKING, loose, manifests, write_inputs
 from support.priced_clusters import grouped, plan
@@ -61,3 +64,13 @@ def test_the_estimate_of_new_nodes_counts_the_control_and_both_lead_ins(tmp_path
     asked = plan_of(str(tmp_path / "out/simulation.yaml"), seeds=2)
     lengths = first_answer._lengths(asked, asked.cells)
     assert [first_answer._queued_length(lengths, jobs) for jobs in (1, 2, 8)] == [10, 6, 2]
+
+
+def test_the_processes_import_nothing_from_the_working_directory(tmp_path, monkeypatch):
+    """In the check of a pull request, that directory holds the pull request."""
+    (tmp_path / "multiprocessing.py").write_text("open('imported', 'w').close()")
+    monkeypatch.chdir(tmp_path)
+    Cluster(2).deployment("web", 2).write(tmp_path)
+    invoke("plan", "--snapshot=cluster.json", "--set=deploy/web:replicas=3", "--seeds=1", "-j2", "--no-report")
+    assert not (tmp_path / "imported").exists()
+    assert "PYTHONSAFEPATH" not in os.environ

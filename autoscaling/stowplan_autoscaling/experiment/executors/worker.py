@@ -8,6 +8,7 @@ alone.
 from __future__ import annotations
 
 import gc
+import os
 import pickle
 import signal
 from collections.abc import Callable, Iterator
@@ -37,6 +38,7 @@ _OURS: Final = (signal.SIGINT, signal.SIGTERM)
 _PATIENCE: Final = 5.0
 """Seconds that a worker gets to go by itself."""
 
+_SAFE_PATH: Final = "PYTHONSAFEPATH"
 _STOP: Final = "stop"
 _HEARD: Final = "heard"
 """The reply to a share. A run sends no other until then, so it never fills the pipe while this process is busy."""
@@ -51,7 +53,7 @@ class Worker:
         self._sender: Thread | None = None
         # A daemon: it is ended with this process if nobody did it before.
         self._process: SpawnProcess = context.Process(target=_serve, args=(other, prepare), daemon=True)
-        with _signals_held():
+        with _safe_path(), _signals_held():
             self._process.start()
         other.close()
 
@@ -112,6 +114,21 @@ class Worker:
         else:
             how = f"ended by itself with code {code}"
         return WorkerLostError(f"the process that ran {cell} {how}")
+
+
+@contextmanager
+def _safe_path() -> Iterator[None]:
+    """Keep the processes that start meanwhile from importing modules of the working directory."""
+    before = os.environ.get(_SAFE_PATH)
+    os.environ[_SAFE_PATH] = "1"
+    try:
+        yield
+    finally:
+        # A kubeconfig's credential plugin may need its own directory.
+        if before is None:
+            del os.environ[_SAFE_PATH]
+        else:
+            os.environ[_SAFE_PATH] = before
 
 
 @contextmanager
