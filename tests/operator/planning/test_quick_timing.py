@@ -3,12 +3,14 @@
 import json
 from copy import deepcopy
 
+import numpy as np
 import pytest
 
 from stowplan_operator.recording import Contents, write_recording
 from stowplan_operator.snapshot.writing import SnapshotResult
 from support.commands import invoke
 from support.varied_clusters import cluster_named
+from support.weeks import TwoWeeks, on_days, on_weekdays
 
 pytestmark = pytest.mark.slow
 
@@ -161,3 +163,56 @@ def test_the_whole_cluster_runs_where_drains_matter(plan, edit, today, reason):
     scope, _ = plan(edit, "--quick", today=today)
     assert scope["isWholeCluster"]
     assert reason in scope["reason"]
+
+
+def preempting_neighbour(load, replicas=1):
+    """Return two fixed nodes on which a third pod of api preempts one of web, which then fits on the other node."""
+    weeks = TwoWeeks(2).app("web", 0.2, pods=replicas).app("db", 0.2, pods=1)
+    weeks.app("api", load, scaler={"maxReplicas": 3}, replicas=lambda times: np.ceil(load(times)))
+    weeks.cluster.add(
+        {"apiVersion": "scheduling.k8s.io/v1", "kind": "PriorityClass", "metadata": {"name": "high"}, "value": 1000}
+    )
+    for value in weeks.cluster.objects:
+        name = value["metadata"]["name"].split("-")[0]
+        if value["kind"] not in {"Deployment", "ReplicaSet", "Pod"}:
+            continue
+        spec = value["spec"] if value["kind"] == "Pod" else value["spec"]["template"]["spec"]
+        (container,) = spec["containers"]
+        container["readinessProbe"] = HTTP
+        container["resources"]["requests"]["cpu"] = {"api": "2", "db": "1", "web": f"{600 // replicas}m"}[name]
+        if name != "web":
+            spec |= {"priorityClassName": "high", "priority": 1000}
+        if name == "db" and value["kind"] == "Pod":
+            spec["nodeName"] = "node-1"
+    return weeks
+
+
+def plan_delay(folder, weeks, seconds, *options, code):
+    """Plan a later readiness probe for web, and return the result of the command."""
+    container = {"name": "app", "readinessProbe": {"initialDelaySeconds": seconds}}
+    patch = {"apiVersion": "apps/v1", "kind": "Deployment", "metadata": {"namespace": "shop", "name": "web"}}
+    (folder / "patch.json").write_text(
+        json.dumps(patch | {"spec": {"template": {"spec": {"containers": [container]}}}})
+    )
+    inputs = "--snapshot", weeks.write(folder / "day.stowplan"), "--patch", folder / "patch.json"
+    usual = "--results", folder / "out", "-j1", "--seeds=1", "--no-report", "--fail-on=harm,not-evaluated"
+    return invoke("plan", *inputs, *usual, *options, code=code)
+
+
+@pytest.mark.parametrize(
+    ("load", "options"),
+    [
+        pytest.param(on_weekdays(2.8, 1.6), ["--quick"], id="weekdays, quick"),
+        pytest.param(on_weekdays(2.8, 1.6), [], id="weekdays"),
+        pytest.param(on_days(range(14), 2.8, 1.6, hours=(20, 22)), ["--quick", "--no-peak"], id="in the window"),
+    ],
+)
+def test_a_later_probe_harms_a_service_that_the_peak_of_a_neighbour_preempts(tmp_path, load, options):
+    result = plan_delay(tmp_path, preempting_neighbour(load), 400, *options, code=3)
+    assert result.stdout.startswith("Harm: Deployment shop/web")
+
+
+def test_a_slight_delay_of_a_service_with_spare_replicas_needs_no_peak_of_its_neighbours(tmp_path):
+    result = plan_delay(tmp_path, preempting_neighbour(on_weekdays(2.8, 1.6), replicas=4), 12, "--quick", code=0)
+    assert "replaying the usual peak" not in result.stderr
+    assert "the whole cluster runs" not in result.stderr

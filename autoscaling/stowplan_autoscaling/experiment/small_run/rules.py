@@ -54,6 +54,11 @@ def edited_workloads(changes: Changes) -> set[str]:
     return {workload for record in changes.records if record.use.is_simulated for workload in record.workloads}
 
 
+def retimed_workloads(changes: Changes) -> set[str]:
+    """Return the services whose probes, grace period, strategy or budget are edited."""
+    return {record.workloads[0] for record in changes.records if is_timing_edit(record)}
+
+
 def objections_to_simulation(loaded: LoadedSimulation) -> Iterator[str]:
     """Yield the reasons why no change of this simulation has a small run."""
     spec = loaded.spec
@@ -123,6 +128,19 @@ def read_series(folder: str, end: float, workloads: Collection[str]) -> dict[str
     return found
 
 
+def objections_to_evictions(name: str, before: Placement, after: Placement, series: WorkloadSeries) -> Iterator[str]:
+    """Yield the reasons why an edit of a service's timing may matter when its pods are evicted."""
+    need = after.loaded.needs.get(name, ONE_POD)
+    # A drain may evict two pods at once, unless a budget forbids that.
+    left = np.clip(protected_pods(name, after, series.pods), series.ready - 2, series.ready - 1)
+    is_short = (left < need.ready) | (series.used[:, CPU] / _cpu_limit(after, name) > series.ready - 1)
+    if series.shares @ (is_short & (series.ready > 0)) > _LONGER:
+        yield f"{name} has no spare replica, and its nodes are drained or lost"
+    if name in queue_workers(after.loaded):
+        yield f"{name} works off a queue, and its nodes are drained or lost"
+    yield from why_drains_hurt(name, before, after, series)
+
+
 class RunRules:
     """The rules that need the small run of one candidate. `old` and `new` have the edited workloads."""
 
@@ -139,9 +157,7 @@ class RunRules:
         self._room = SpareCapacity(recorded)
         self._edited = sorted(new.keys() & after.workloads.keys())
         self._peak_growth = sum(map(self._growth, self._edited), np.zeros(4))
-        self._retimed = sorted(
-            new.keys() & {record.workloads[0] for record in changes.records if is_timing_edit(record)}
-        )
+        self._retimed = sorted(new.keys() & retimed_workloads(changes))
 
     def objections_to_timing(self) -> Iterator[str]:
         """Yield the reasons why a service whose timing is edited may hold up drains, today or with the change."""
@@ -190,11 +206,7 @@ class RunRules:
             if self._is_drained(name) and self._loses_its_spare(name):
                 yield f"{name} is left without a spare replica, and its nodes are drained or lost"
             if self._is_drained(name) and name in self._retimed:
-                if self._lacks_a_spare(name):
-                    yield f"{name} has no spare replica, and its nodes are drained or lost"
-                if name in queue_workers(self._after.loaded):
-                    yield f"{name} works off a queue, and its nodes are drained or lost"
-                yield from why_drains_hurt(name, self._before, self._after, self._new[name])
+                yield from objections_to_evictions(name, self._before, self._after, self._new[name])
             if victim := self._victim_of(name):
                 yield f"new pods of {name} may preempt those of {victim}"
 
@@ -255,14 +267,6 @@ class RunRules:
             share_without_spare(new, self._after) > share_without_spare(old, self._before) + _LONGER
             or share_of_last_pod(new) > share_of_last_pod(old) + _LONGER
         )
-
-    def _lacks_a_spare(self, name: str) -> bool:
-        """Return whether the pods that a drain leaves are often too few for a service, or for its load."""
-        series, need = self._new[name], self._after.loaded.needs.get(name, ONE_POD)
-        # A drain may evict two pods at once, unless a budget forbids that.
-        left = np.clip(protected_pods(name, self._after, series.pods), series.ready - 2, series.ready - 1)
-        is_short = (left < need.ready) | (series.used[:, CPU] / _cpu_limit(self._after, name) > series.ready - 1)
-        return bool(series.shares @ (is_short & (series.ready > 0)) > _LONGER)
 
     def _victim_of(self, name: str) -> str:
         """Return a workload of lower priority on the same nodes. The scheduler preempts before a node can come."""
