@@ -47,11 +47,12 @@ from pathlib import Path
 options = dict(word.split("=", 1) for word in sys.argv if "=" in word)
 if sys.argv[1] == "plan":
     print("The check.", open(options["--base"]).read(), "becomes", open(options["--file"]).read())
+    print("Arguments:", *sys.argv[2:])
     sys.exit(int(os.environ["CHECK"]))
 from stowplan_autoscaling.edits.component import Components
 from stowplan_autoscaling.edits.folders import files_of
 from stowplan_operator.cli.merge_into import checked_targets, log_merge, merge_advice
-assert sys.argv[1:3] == ["report", "nightly"]
+assert sys.argv[1:3] == ["report", "nightly"] and "--min-history" not in options
 shutil.copytree(os.environ["ADVICE"], options["--results"])
 advice = Components(*(files_of(Path(options["--results"], name)) for name in ("patches", "undo")))
 targets = [word.partition("=")[2] for word in sys.argv if word.startswith("--merge-into=")]
@@ -170,6 +171,12 @@ def test_one_pull_request_follows_the_advice(tmp_path):
     assert (remote.review(memory="3Gi"), remote.tip()) == ((2, ["closed", "closed"]), mine)
     (tmp_path / "pulls.json").write_text('[{"state": "open"}]')
     assert (remote.review(memory="3Gi"), remote.tip()) == ((0, ["open"]), mine)
+
+
+def test_the_check_has_arguments_of_its_own(tmp_path):
+    remote = Remote(tmp_path, [deployment("web")])
+    assert remote.review(cpu="200m", inputs={"check-args": "--min-history=3d\n--no-peak"}) == (0, ["open"])
+    assert "--min-history=3d --no-peak" in (tmp_path / "summary").read_text()
 
 
 @pytest.mark.parametrize("overlay", ["prod", "plain"])

@@ -16,6 +16,9 @@ inputs:
   advice-args:
     description: More arguments of stowplan tune, or with review of stowplan report, one per line, as in --only=shop or --helm-chart=charts/web.
     default: ""
+  check-args:
+    description: More arguments of stowplan plan, which checks the advice, one per line, as in --min-history=3d or --no-peak.
+    default: ""
   fail-on:
     description: The results of the check that fail the step and keep the advice out of the pull request, as for --fail-on.
     default: harm,not-evaluated
@@ -53,6 +56,7 @@ runs:
       REVIEW: ${{ inputs.review }}
       ARGS: ${{ inputs.args }}
       ADVICE_ARGS: ${{ inputs.advice-args }}
+      CHECK_ARGS: ${{ inputs.check-args }}
       FAIL_ON: ${{ inputs.fail-on }}
       BRANCH: ${{ inputs.branch }}
       GH_TOKEN: ${{ inputs.token }}

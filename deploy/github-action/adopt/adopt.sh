@@ -18,9 +18,11 @@ lines_of() {
 }
 cluster=()
 more=()
+checking=()
 targets=()
 lines_of cluster "$ARGS"
 lines_of more "$ADVICE_ARGS"
+lines_of checking "$CHECK_ARGS"
 lines_of targets "$OVERLAY"
 
 base=$(git symbolic-ref --quiet --short HEAD) || fail "check out the branch that the pull request is for"
@@ -119,7 +121,7 @@ fi
 code=0
 if [[ -s $work/new.yaml ]]; then
   "$STOWPLAN" plan --quick --base="$work/old.yaml" --file="$work/new.yaml" ${FAIL_ON:+"--fail-on=$FAIL_ON"} \
-    "${cluster[@]}" --results="$work/plan" --no-report --output markdown >"$work/check.md" || code=$?
+    "${cluster[@]}" "${checking[@]}" --results="$work/plan" --no-report --output markdown >"$work/check.md" || code=$?
 else
   echo "This only removes earlier advice for containers that are gone." >"$work/check.md"
 fi
