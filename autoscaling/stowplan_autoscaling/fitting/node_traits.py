@@ -8,6 +8,8 @@ from collections.abc import Mapping, Sequence
 from dataclasses import dataclass, field
 from typing import Final
 
+from stowplan_autoscaling.supply.pools import SPOT
+
 from .history import History, Signal
 from .snapshot import Object, amount_of, dig
 
@@ -47,10 +49,15 @@ def node_traits(history: History) -> defaultdict[str, NodeTraits]:
         found[series.label("node")].allocatable[series.label("resource")] = float(series.values.max())
     for series in (*history.of(Signal.NODE_TYPES), *history.of(Signal.NODE_COST)):
         found[series.label("node")].instance_type = series.label("instance_type")
+    for series in history.of(Signal.NODE_IS_SPOT):
+        if series.values.any():
+            found[series.label("node")].capacity_type = SPOT
     for series in history.of(Signal.NODE_TRAITS):
         traits = found[series.label("node")]
         if series.label("fact") == "taint":
             traits.taints.add(series.label("key"))
+        elif series.label("fact") == "bought":
+            traits.capacity_type = traits.capacity_type or series.label("capacity_type")
         else:
             traits.pool = series.label("nodepool")
             traits.capacity_type = series.label("capacity_type")

@@ -37,12 +37,12 @@ WINDOWS_ONLY: Final = "stowplan.io/windows-only"
 """The taint of a Windows pool in a simulation whose pods all need Linux."""
 KWOK_KEY: Final = "kwok.x-k8s.io/node"
 """With the value "fake", this is the annotation by which kwok finds its nodes, and their taint."""
-_SPOT_LABELS: Final = ((CAPACITY_TYPE_LABEL, SPOT), *spot_labels())
+SPOT_LABELS: Final = ((CAPACITY_TYPE_LABEL, SPOT), *spot_labels())
 
 
 def capacity_type_of(labels: Mapping[str, str]) -> str:
     """Return whether a node is a spot or an on-demand instance, by the label of Karpenter or of any cloud."""
-    for key, value in _SPOT_LABELS:
+    for key, value in SPOT_LABELS:
         if labels.get(key) == value:
             return SPOT
     return ON_DEMAND

@@ -55,6 +55,7 @@ def shop():
     cluster.series("kube_node_labels", 1, until=HALF, node="node-1", label_node_kubernetes_io_instance_type="size-4")
     add(cluster, "resized", Life(), 1, past=lambda times: 1 + 2 * (times < HALF), team="resized")
     add(cluster, "unsized", Life(), 0, used=1.5, team="unsized")
+    cluster.series("kube_namespace_labels", 1, until=HALF, namespace=NAMESPACE, label_privateunit="retail")
     add(cluster, "deleted", Life(deleted=HALF, node="node-1"), 2, recorded={"team": "=deleted()", "privatekey": "x"})
     for number, team in enumerate(("redteam", "blueteam", None)):
         name, life = f"run-x{number}k2q", Life(600 * number + 15, 0, 600 * number + 615)
@@ -131,6 +132,62 @@ def test_a_team_pays_for_what_it_held_on_the_node_where_it_ran(recordings, store
 
 
 @pytest.mark.slow
+@pytest.mark.every_case
+@pytest.mark.parametrize(("store", "is_exported"), [(PROMETHEUS, False), (VICTORIA, False), (PROMETHEUS, True)])
+def test_a_namespace_that_the_snapshot_lacks_has_its_recorded_labels(recordings, store, is_exported, tmp_path):
+    (table,) = plan(recordings(store, is_exported), tmp_path, "--quick", "--by", "privateunit").tables
+    assert costs(table) == pytest.approx({"retail": sum(TEAMS.values())}, rel=0.1)
+
+
+def from_store(cluster, folder, *words, store=PROMETHEUS):
+    _, history = cluster.write(folder)
+    (folder / "prices.csv").write_text("type,capacityType,price\nsize-8,on-demand,0.8\nsize-8,spot,0.2\n")
+    with serving(history, folder / "store", store) as url:
+        return plan(
+            folder, folder / "results", "--prometheus-url", url, *cluster.window, *words, snapshot="cluster.json"
+        )
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize("store", [PROMETHEUS, VICTORIA])
+def test_a_removed_node_is_priced_as_its_labels_or_opencost_say_it_was_bought(store, tmp_path):
+    cluster = RecordedCluster(LENGTH)
+    cluster.node("node-0")
+    add(cluster, "web", Life(), 1)
+    labels = {
+        "eks": {"label_eks_amazonaws_com_capacity_type": "SPOT"},
+        "gke": {"label_cloud_google_com_gke_spot": "true"},
+        "regular": {"label_eks_amazonaws_com_capacity_type": "ON_DEMAND"},
+        "opencost": {},
+    }
+    for name, own in labels.items():
+        cluster.node(name, gone=HALF)
+        cluster.series(
+            "kube_node_labels", 1, until=HALF, node=name, label_node_kubernetes_io_instance_type="size-8", **own
+        )
+        add(cluster, name, Life(deleted=HALF, node=name), 2, recorded={"team": name})
+    cluster.series("kubecost_node_is_spot", 1, until=HALF, node="opencost")
+    (table,) = from_store(cluster, tmp_path, "--quick", "--by", "team", store=store).tables
+    assert costs(table) == pytest.approx(
+        dict.fromkeys(labels, CORE / 4) | {"regular": CORE, "(no label)": CORE}, rel=0.1
+    )
+    assert sum(row["monthly"] for row in table.values()) == pytest.approx((8 + 4 + 3) * CORE, rel=0.01)
+
+
+@pytest.mark.slow
+def test_a_label_that_is_not_exported_comes_from_the_pod_although_others_are(tmp_path):
+    cluster = RecordedCluster(LENGTH)
+    cluster.node("node-0")
+    add(cluster, "web", Life(), 1, recorded={"tier": "front"})
+    (pod,) = (each for each in cluster.objects if each["kind"] == "Pod")
+    pod["metadata"]["labels"] = {**pod["metadata"]["labels"], "team": "injected", "tier": "changed"}
+    (table,) = from_store(cluster, tmp_path, "--quick", "--by", "team").tables
+    assert costs(table) == pytest.approx({"injected": CORE}, rel=0.01)
+    (entry,) = json.loads((tmp_path / "results/data/ledger.json").read_text())["entries"]
+    assert entry["labels"]["tier"] == "front"
+
+
+@pytest.mark.slow
 def test_a_change_moves_the_bill_by_its_difference_and_use_is_not_paid_twice(folder, tmp_path):
     (today,) = plan(folder, tmp_path / "today", "--quick", "--by", "team").tables
     edits = [f"--set=deployment/{edit}" for edit in ("resized:replicas=2", "unsized:cpu=1500m", "unsized:memory=6Gi")]
@@ -180,8 +237,9 @@ def test_an_anonymous_recording_has_the_same_costs_and_none_of_the_names(folder,
         # A real UID is random, but those of this cluster are made of its names.
         text = re.sub(r'"uid":"[^"]*"', "", b"".join(map(archive.read, archive.namelist())).decode())
         (member,) = (name for name in archive.namelist() if name.startswith("history") and "pod_labels" in name)
-        first = json.loads(archive.read(member).splitlines()[-1])["labels"]
-    assert [word for word in ("shop", "resized", "deleted", "team", "privatekey") if word in text] == []
+        recorded = [json.loads(line).get("labels", {}) for line in archive.read(member).splitlines()]
+        first = next(labels for labels in recorded if "pod" in labels)
+    assert [word for word in ("shop", "resized", "deleted", "team", "private", "retail") if word in text] == []
     (key,) = (name.removeprefix("label_") for name in first if name.startswith("label_"))
     (table,) = plan(folder, tmp_path, "--quick", "--by", key, snapshot="anonymous.stowplan").tables
     assert sorted(costs(table).values()) == pytest.approx(sorted(TEAMS.values()), rel=0.1)

@@ -131,7 +131,7 @@ def _past_nodes(
 
 def _holders(history: History, window: Window, runs: Sequence[PodRun], facts: SnapshotFacts) -> Iterator[Holder]:
     recorded: set[Key] = set()
-    for holder in recorded_holders(history, window, runs):
+    for holder in recorded_holders(history, window, runs, facts.recorded_labels):
         recorded.update(key for key in (holder.pod, facts.owners.top(holder.owner)) if key and key.name)
         yield facts.with_unseen_requests(holder)
     yield from facts.unrecorded(recorded)

@@ -23,6 +23,8 @@ UNKNOWN_NODE: Final = ""
 
 Labels = tuple[tuple[str, str], ...]
 """Sorted pairs of a key, spelled as kube-state-metrics does, and a value."""
+Samples = Mapping[Key, Mapping[Labels, float]]
+"""The number of samples with each set of labels, by object."""
 
 
 class Holder(NamedTuple):
@@ -80,9 +82,8 @@ class Window:
         return means
 
 
-def recorded_holders(history: History, window: Window, runs: Sequence[PodRun]) -> Iterator[Holder]:
+def recorded_holders(history: History, window: Window, runs: Sequence[PodRun], labels: Samples) -> Iterator[Holder]:
     """Yield a holder for each of the one-off pods in `runs`, and for each controller of other pods."""
-    labels = _recorded_labels(history)
     memory = {(each.label("namespace"), each.label("pod")): each.values for each in history.of(Signal.ONE_OFF_MEMORY)}
     for run in runs:
         if run.began is None:
@@ -98,11 +99,15 @@ def recorded_holders(history: History, window: Window, runs: Sequence[PodRun]) -
             yield holder._replace(labels=labels.get(holder.owner, {}))
 
 
-def _recorded_labels(history: History) -> dict[Key, dict[Labels, float]]:
-    """Return the number of samples with each set of labels, by one-off pod or by controller."""
+def recorded_labels(history: History) -> Samples:
+    """Return the labels of one-off pods, of the pods of each controller, and of namespaces."""
     found: dict[Key, dict[Labels, float]] = defaultdict(lambda: defaultdict(float))
     for series in history.of(Signal.POD_LABELS):
-        key = Key("Pod", series.label("namespace"), series.label("pod")) if series.label("pod") else owner_key(series)
+        key = Key("Namespace", "", series.label("namespace"))
+        if series.label("pod"):
+            key = Key("Pod", series.label("namespace"), series.label("pod"))
+        elif series.label("owner_name"):
+            key = owner_key(series)
         names = sorted(name for name in series.labels if name.startswith(LABEL_PREFIX))
         found[key][tuple((name.removeprefix(LABEL_PREFIX), series.labels[name]) for name in names)] += (
             series.values.sum()

@@ -21,7 +21,7 @@ from stowplan_autoscaling.results.allocation import COST_POINTS
 from stowplan_scheduler.quantity import NANOS
 from stowplan_scheduler.resources import pod_requests
 
-from .holders import UNKNOWN_NODE, Holder, Labels, Window, as_amounts
+from .holders import UNKNOWN_NODE, Holder, Labels, Window, as_amounts, recorded_labels
 
 if TYPE_CHECKING:
     from stowplan_autoscaling.loading.load import LoadedSimulation
@@ -45,6 +45,7 @@ class SnapshotFacts:
     ) -> None:  # fmt: skip
         self._window, self._groups = window, groups
         self._has_requests = bool(history.of(Signal.REQUESTS))
+        self.recorded_labels = recorded_labels(history)
         self.owners, self._placement = Owners(objects, history), Placement(loaded)
         self._objects = {key_of(value): value for value in objects}
         self._objects |= {Key.parse(each.described): each.value for each in loaded.objects}
@@ -69,24 +70,34 @@ class SnapshotFacts:
 
         Recorded labels come first, then those of the pod, its owners and its namespace. No other pod speaks for one.
         """
-        keys = Key("Namespace", "", holder.owner.namespace), self.owners.top(holder.owner), holder.owner, holder.pod
-        namespace, top, owner, pod = (self._objects.get(key, {}) if key else {} for key in keys)
+        keys = self.owners.top(holder.owner), holder.owner, holder.pod
+        top, owner, pod = (self._objects.get(key, {}) if key else {} for key in keys)
         # A ReplicaSet keeps the template of its time.
         nearest = pod or owner or top
         template = template_in(nearest) if nearest else {}
-        inherited = _labels_of(namespace) | _labels_of(top) | _labels_of(owner) | _labels_of(template)
-        own = holder.labels if holder.pod or any(holder.labels) else self._labels_of_present_pods(holder)
+        inherited = self._labels_of_namespace(holder) | _labels_of(top) | _labels_of(owner) | _labels_of(template)
+        present = {} if holder.pod else self._labels_of_present_pods(holder)
         times: dict[Labels, float] = defaultdict(float)
-        for labels, time in (own or {(): 1.0}).items():
-            times[tuple(sorted((inherited | dict(labels)).items()))] += time
+        for recorded, samples in (holder.labels or {(): 1.0}).items():
+            for others, pods in (present or {(): 1.0}).items():
+                times[tuple(sorted((inherited | dict(others) | dict(recorded)).items()))] += samples * pods
         total = sum(times.values())
         return tuple((labels, time / total) for labels, time in times.items())
 
+    def _labels_of_namespace(self, holder: Holder) -> dict[str, str]:
+        """Return the labels that the namespace has in the snapshot, over those that it had for most of the history."""
+        key = Key("Namespace", "", holder.owner.namespace)
+        samples = self.recorded_labels.get(key, {})
+        usual = max(samples, key=samples.__getitem__, default=())
+        return dict(usual) | _labels_of(self._objects.get(key, {}))
+
     def _labels_of_present_pods(self, holder: Holder) -> dict[Labels, float]:
-        """Return the mean number of a controller's pods with each set of labels. Those that are gone have none."""
+        """Return the mean number of a controller's pods by their unrecorded labels. Those that are gone have none."""
+        recorded = {key for labels in holder.labels for key, _ in labels}
         pods: dict[Labels, float] = defaultdict(float)
         for pod in self._placed.get(holder.owner, ()):
-            pods[tuple(_labels_of(pod).items())] += self._life(pod).mean()
+            labels = tuple((key, text) for key, text in _labels_of(pod).items() if key not in recorded)
+            pods[labels] += self._life(pod).mean()
         pods[()] += max(sum(held[PODS].mean() for held in holder.held.values()) - sum(pods.values()), 0.0)
         return {labels: round(count, 6) for labels, count in pods.items() if round(count, 6)}
 
