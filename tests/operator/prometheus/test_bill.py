@@ -188,6 +188,21 @@ def test_a_label_that_is_not_exported_comes_from_the_pod_although_others_are(tmp
 
 
 @pytest.mark.slow
+def test_pods_without_a_controller_pay_by_their_own_size_in_a_run(tmp_path):
+    cluster = RecordedCluster(LENGTH)
+    cluster.node("node-0")
+    add(cluster, "web", Life(), 1)
+    for namespace, cores in (("small", 1), ("large", 3)):
+        metadata = {"name": "tool", "namespace": namespace, "labels": {"team": namespace}}
+        spec = {"nodeName": "node-0", "containers": [sized(cores)]}
+        pod = {"apiVersion": "v1", "kind": "Pod", "metadata": metadata, "spec": spec, "status": {"phase": "Running"}}
+        cluster.objects.append(pod)
+    from_store(cluster, tmp_path, "--by", "team", "--seeds", "1")
+    footprints = json.loads((tmp_path / "results/runs/current/seed-0/measures.json").read_text())["footprints"]
+    assert footprints["Pod large/*"]["cost"] == pytest.approx(3 * footprints["Pod small/*"]["cost"], rel=0.01)
+
+
+@pytest.mark.slow
 def test_a_change_moves_the_bill_by_its_difference_and_use_is_not_paid_twice(folder, tmp_path):
     (today,) = plan(folder, tmp_path / "today", "--quick", "--by", "team").tables
     edits = [f"--set=deployment/{edit}" for edit in ("resized:replicas=2", "unsized:cpu=1500m", "unsized:memory=6Gi")]
