@@ -203,6 +203,17 @@ def test_pods_without_a_controller_pay_by_their_own_size_in_a_run(tmp_path):
 
 
 @pytest.mark.slow
+def test_the_csv_of_a_small_run_does_not_say_that_nothing_is_held(tmp_path):
+    cluster = RecordedCluster(LENGTH)
+    cluster.node("node-0")
+    for name in ("web", "other"):
+        add(cluster, name, Life(), 1)
+    answer = from_store(cluster, tmp_path, "--quick", "--set", "deployment/web:cpu=900m", "-o", "csv")
+    (row,) = csv.DictReader(io.StringIO(answer.text))
+    assert (row["cpu_requested_cores"], row["cpu_held_cores"], row["memory_held_bytes"]) == ("0.9", "", "")
+
+
+@pytest.mark.slow
 def test_a_change_moves_the_bill_by_its_difference_and_use_is_not_paid_twice(folder, tmp_path):
     (today,) = plan(folder, tmp_path / "today", "--quick", "--by", "team").tables
     edits = [f"--set=deployment/{edit}" for edit in ("resized:replicas=2", "unsized:cpu=1500m", "unsized:memory=6Gi")]
