@@ -17,7 +17,7 @@ from stowplan_autoscaling.spec.selection import is_selected
 
 from .changes import Change
 from .figures import GIB, room_price
-from .result import Edit
+from .result import Edit, PresentRequests
 from .rules import CPU, MEMORY, Rules
 from .settings import Size, quantity
 from .sizing import least_for_cut, needed, rounded
@@ -45,6 +45,19 @@ class _Sized(NamedTuple):
         return room_price(0.0, cores, gib) * sum(run.seconds for run in self.runs)
 
 
+def _present(group: str, size: Size, runs: Sequence[RunPod]) -> PresentRequests:
+    return PresentRequests(
+        workload=group,
+        container=size.container,
+        cpu=size.cpu.request,
+        memory=size.memory.request,
+        cpu_limit=size.cpu.limit,
+        memory_limit=size.memory.limit,
+        cpu_usage=round(1000 * max(run.cpu for run in runs)),
+        memory_usage=round(max(run.memory for run in runs)),
+    )
+
+
 class JobGroups:
     """The advice for the groups of one-off pods. `changes` lower requests, and the one that frees most is first.
 
@@ -56,6 +69,7 @@ class JobGroups:
         self._templates = {manifest.name: manifest for manifest in loaded.written if manifest.kind == RECORDED_POD}
         self.shortages: dict[str, str] = {}
         self.left_alone: dict[str, str] = {}
+        self.requests: list[PresentRequests] = []
         placeholders = placeholder_groups(loaded)
         sized = {
             group: list(self._sized(group, runs))
@@ -73,14 +87,15 @@ class JobGroups:
         return is_wanted and not is_selected(group, rules.skip)
 
     def _sized(self, group: str, runs: Sequence[RunPod]) -> Iterator[_Sized]:
-        for gap in self._loaded.gaps:
-            if applies(gap, {group: ("Any", "CPU", "Memory")}):
-                self.left_alone[group] = gap.reason
-                return
         sizes = {name: self._size_of(name) for name in dict.fromkeys(run.template for run in runs)}
         by_size: dict[Size, list[RunPod]] = defaultdict(list)
         for run in runs:
             by_size[sizes[run.template]].append(run)
+        self.requests += [_present(group, size, own) for size, own in by_size.items()]
+        for gap in self._loaded.gaps:
+            if applies(gap, {group: ("Any", "CPU", "Memory")}):
+                self.left_alone[group] = gap.reason
+                return
         for size, own in by_size.items():
             if len(own) < _LEAST_RUNS or not are_measured(own):
                 self.left_alone[group] = "too few of its pods ran for long enough to show what they need"

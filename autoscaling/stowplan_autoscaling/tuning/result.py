@@ -177,6 +177,8 @@ class TuningReport(ReportPart, frozen=True, kw_only=True):
     containers: tuple[ContainerAdvice, ...] = ()
     requests: tuple[PresentRequests, ...] = ()
     """The containers of all selected workloads, also of those that get no advice."""
+    job_requests: tuple[PresentRequests, ...] = ()
+    """The largest container of each size of one-off pod in each selected group, with the most that such a pod used."""
     saving: float | None = None
     """What all changes together save per month, if the runs showed a saving."""
     rollouts: tuple[str, ...] = ()

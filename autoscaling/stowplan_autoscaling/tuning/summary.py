@@ -50,6 +50,7 @@ def result_of(search: Search, comparison: ComparisonReport | None) -> TuningRepo
         screened=search.screened,
         trials=search.tried,
         left_alone=notes_of(search.inventory.left_alone | search.job_groups.left_alone),
+        job_requests=tuple(search.job_groups.requests),
         unfinished=tuple(search.unfinished),
         backtest=comparison.backtest if comparison else None,
         by_hand=_by_hand(search),

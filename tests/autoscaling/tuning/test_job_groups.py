@@ -1,10 +1,14 @@
 """`tune` sizes one-off pods for their largest runs, and the judge holds smaller ones to their run times."""
 
+import csv
+import io
+
 import pytest
 import yaml
 
 from stowplan_autoscaling.loading.load import load_simulation
 from stowplan_autoscaling.tuning import Rules
+from stowplan_autoscaling.tuning.containers import csv_of
 from stowplan_autoscaling.tuning.job_groups import JobGroups
 from support.job_pods import KARPENTER, RUNNERS, arrival, compared, patched, template, written
 from support.tuning import reported, searched
@@ -52,6 +56,9 @@ def test_smaller_runners_are_confirmed_by_runs_and_get_no_patch(tmp_path):
     report, changes = reported(searched(tmp_path, document, trials=1), tmp_path)
     assert [(change.subject, change.patches) for change in changes] == [(RUNNERS, ())]
     assert report.totals[1].cost < 0.5 * report.totals[0].cost
+    (row,) = (row for row in csv.DictReader(io.StringIO(csv_of(report))) if row["workload"] == "linux")
+    assert (row["container"], row["cpu_request_millicores"], row["cpu_usage_millicores"]) == ("main", "7000", "1000")
+    assert row["not_changed"].startswith("main cpu 7 -> ")
 
 
 @pytest.mark.parametrize(("cores", "harms"), [(0.5, []), (2, ["jobSlowdown.ci/linux"])])

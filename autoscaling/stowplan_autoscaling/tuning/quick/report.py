@@ -90,6 +90,7 @@ class _Reporter:
             trials=small.tried if small else 0,
             totals=self._points(0.0, self._old_use, self._new_use),
             left_alone=notes_of(search.left_alone | jobs.left_alone),
+            job_requests=tuple(jobs.requests),
             left_out=sentences.given_up(search, search.left_out, self._subjects),
             unfinished=tuple(small.unfinished) if small else (),
             caveats=tuple(self._caveats()),
