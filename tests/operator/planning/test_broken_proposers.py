@@ -12,7 +12,7 @@ from autoscaling.cosim import test_gpus
 from autoscaling.cosim.diagnosis import test_binding_rules as rules
 from autoscaling.cosim.scenes import deployment, scene, steps, visits
 from autoscaling.cosim.volume_scenes import claim, storage_class, volume
-from autoscaling.drills import test_drills, test_needs
+from autoscaling.drills import test_drills, test_joint_fixes, test_needs
 from stowplan_autoscaling.drills import Rehearsal, Settings
 from stowplan_autoscaling.drills.runs import Runs
 from stowplan_autoscaling.edits.remedy import Remedy, Setting
@@ -260,6 +260,7 @@ FAULTS = [
     of_drill("drill-not-recovered/spot-only", "spot/spot-only"),
     of_drill("upgrade-blocked/disruption-budget", "upgrade/disruption-budget"),
     Fault("upgrade-blocked/pdb-unhealthy", with_crashing_pods().write, drill="upgrade"),
+    Fault("spread-sold-out", test_joint_fixes.spread_over(ZONE).write, drill="zone"),
     Fault("drill-not-recovered/no-room", Cluster().deployment("web", 6, "1500m").write, drill="zone"),
     Fault("drill-not-recovered/autoscaler-no-room", with_crowded_autoscaler().write, drill="zone"),
     Fault("drill-load-lost/too-few-left", partial(Cluster().deployment("web", 3).write, demand=BUSY), drill="node"),

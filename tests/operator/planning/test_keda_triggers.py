@@ -96,11 +96,16 @@ def test_a_trigger_that_the_change_breaks_is_harm(planned, cluster, change, said
         ([scaled_object(rabbit(value="5"))], [workload("other")]),
         ([scaled_object(rabbit(value="5"))], [workload(cpu="1100m")]),
         ([scaled_object(rabbit(mode="Rate", value="5"))], [workload(cpu="1100m")]),
-        pytest.param([scaled_object(CRON, rabbit(value="5"))], [scaled_object(CRON)], marks=pytest.mark.slow),
     ],
 )
 def test_other_upgrades_pass_and_so_do_mending_a_trigger_and_changes_beside_it(planned, cluster, change):
     assert word(planned(cluster, change)) == "No harm found"
+
+
+@pytest.mark.slow
+def test_removing_a_broken_trigger_is_no_harm_and_counts_as_a_cut(planned):
+    report = planned([scaled_object(CRON, rabbit(value="5"))], [scaled_object(CRON)])
+    assert (word(report), list(report.review.findings)) == ("Caution", [])
 
 
 @pytest.mark.parametrize(

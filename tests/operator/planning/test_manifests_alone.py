@@ -56,7 +56,9 @@ def test_the_example_goes_from_its_price_to_its_first_limit(tmp_path):
     grown = plan(tmp_path, "--set", "load=3x").stdout
     assert "maxReplicas (10)" in grown
     assert "shop/web is assumed" in grown
-    fewer = " ".join(plan(tmp_path, "--set", "hpa/web:target=90", "--fail-on=harm,not-evaluated").stdout.split())
+    cut = "--set", "hpa/web:target=90", "--fail-on=harm,not-evaluated"
+    assert plan(tmp_path, *cut, code=3).stdout.startswith("Not evaluated: the change lowers capacity")
+    fewer = " ".join(plan(tmp_path, *cut, "--no-peak").stdout.split())
     assert fewer.startswith("Caution: Deployment shop/web would have fewer replicas, and the real load is unknown.")
     assert "Next: plan it on the cluster that runs these manifests" in fewer
     refused = invoke("tune", "-f", tmp_path / "simulation.yaml", "--results", tmp_path / "tuned", code=2)

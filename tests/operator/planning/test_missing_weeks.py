@@ -44,7 +44,7 @@ def levels_of(sources, tmp_path):
 
 
 def test_a_failed_query_about_nodes_leaves_the_usage(weeks_without):
-    weeks = weeks_without("kube_node_")
+    weeks = weeks_without("by (node")
     assert (Signal.CPU in weeks.series.signals, Signal.NODES in weeks.series.signals) == (True, False)
     assert not weeks.absence
 

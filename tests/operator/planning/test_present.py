@@ -24,13 +24,13 @@ def test_a_change_fits_the_last_ten_minutes_only_when_a_fix_needs_them(monkeypat
     )
     windows = []
 
-    def counting(objects, latest, *more):
+    def counting(objects, latest, *more, **named):
         windows.append(latest.end - latest.start)
-        return fit(objects, latest, *more)
+        return fit(objects, latest, *more, **named)
 
     monkeypatch.setattr(present, "fit", counting)
     today = present.Present.of(prepared)
     assert windows == []
-    settings = Settings(catalog=cluster.catalog, keeps_placement=True)
+    settings = Settings(catalog=cluster.catalog, bills=False, keeps_placement=True)
     assert today.files(True) == fit(cluster.objects, history_since(history, history.end - 600), change, settings)
     assert windows == [600]

@@ -448,7 +448,7 @@ def test_a_harmless_limit_shows_what_it_governs(tmp_path):
 
 
 @pytest.mark.slow
-def test_removing_the_replicas_under_an_hpa_is_a_side_effect(tmp_path):
+def test_removing_the_replicas_under_an_hpa_is_not_evaluated(tmp_path):
     cluster = Cluster().deployment("web", 3).hpa("web", 3, "300m", 10)
     live = cluster.of("Deployment")[0]
     spec = {name: value for name, value in live["spec"].items() if name != "replicas"}
@@ -456,6 +456,5 @@ def test_removing_the_replicas_under_an_hpa_is_a_side_effect(tmp_path):
     (tmp_path / "old.json").write_text(json.dumps(head | {"spec": spec | {"replicas": 2}}))
     (tmp_path / "new.json").write_text(json.dumps(head | {"spec": spec}))
     text = plan(tmp_path, cluster, "--base", tmp_path / "old.json", "-f", tmp_path / "new.json")
-    assert "Caution: the change " in text
-    assert f" cuts {WEB} from 3 replicas to 1 until its autoscaler acts" in text
+    assert f"Not evaluated: the apply may cut {WEB} from 3 replicas to 1, until its autoscaler acts." in text
     assert "never took effect" not in text

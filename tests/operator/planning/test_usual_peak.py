@@ -246,12 +246,19 @@ def test_only_a_cut_needs_the_two_weeks_that_could_not_be_read(at_peak, tmp_path
 
 @pytest.mark.slow
 @pytest.mark.every_case
-@pytest.mark.parametrize(("limit", "word"), [("4Gi", "Caution: busier days"), ("9Gi", "No harm found")])
-def test_a_cut_on_one_day_of_history_is_a_caution_that_fails_no_gate(tmp_path, limit, word):
+@pytest.mark.parametrize(
+    ("limit", "gate", "word", "code"),
+    [
+        ("4Gi", [], "Caution: busier days", 0),
+        ("4Gi", ["--fail-on=harm,worse,not-evaluated"], "Not evaluated: the change lowers capacity", 3),
+        ("9Gi", ["--fail-on=harm,worse,not-evaluated"], "No harm found", 0),
+    ],
+)
+def test_a_cut_on_one_day_of_history_is_a_caution_that_fails_a_gate(tmp_path, limit, gate, word, code):
     recording = limited(store=TwoWeeks(days=1)).write(tmp_path / "day.stowplan")
     options = "--snapshot", recording, "--results", tmp_path / "out", "--seeds=1", "--no-report", "-j1"
     edit = f"--set=deploy/web:memoryLimit={limit}"
-    text = " ".join(invoke("plan", "--quick", *options, edit, "--fail-on=harm,worse,not-evaluated").stdout.split())
+    text = " ".join(invoke("plan", "--quick", *options, edit, *gate, code=code).stdout.split())
     assert text.startswith(word)
     assert "24 hours of history" in text
 
