@@ -238,15 +238,14 @@ def test_a_month_costs_what_the_time_that_was_reached_did() -> None:
     assert found["costPerMonth"] == pytest.approx(4380)
 
 
-@pytest.mark.parametrize(("targets", "wanted"), [({"shop/web": "Deployment shop/web"}, 2), ({}, 5)])
-def test_replicas_are_those_that_are_scaled(tmp_path: Path, targets: dict[str, str], wanted: float) -> None:
-    """Where nothing is, those that run for ever: 2 and 3, without the Job."""
+@pytest.mark.parametrize("targets", [{"shop/web": "Deployment shop/web"}, {}])
+def test_replicas_are_summed_over_all_workloads_but_jobs(tmp_path: Path, targets: dict[str, str]) -> None:
     (tmp_path / "series").mkdir()
     (tmp_path / "series" / "workloads.csv").write_text(
         "seconds,workload,replicas,ready\n0,Deployment shop/web,2,2\n0,Deployment shop/api,3,3\n0,Job shop/once,7,7\n"
     )
     curves = list(_replicas(str(tmp_path), report(120.0), targets))
-    assert [set(curve.values) for curve in curves] == [{wanted}, {wanted}]
+    assert [set(curve.values) for curve in curves] == [{5}, {5}]
 
 
 # ---- a run -----------------------------------------------------------------------------------------------------------

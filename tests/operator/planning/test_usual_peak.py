@@ -550,7 +550,7 @@ def test_tune_reads_the_two_weeks_of_a_recording(tmp_path, monkeypatch):
         cpu, memory = day.history.of(Signal.CPU), day.history.of(Signal.LARGEST_MEMORY)
         usage = LongHistory(cpu, cpu, memory, throttled=[], oom_kills=[], limits=[], owners=day.history)
         monkeypatch.setattr(type(day.sources), "read_long_history", lambda *_: usage)
-        options = SimpleNamespace(picks_days=False)
+        options = SimpleNamespace(picks_days=False, lookback=14 * DAY)
         lookback = tuning_input._read_lookback(day, day.sources, options, END - DAY, print)
     assert lookback.workloads[WEB].containers["app"].memory.level == 1500 * MIB
 
