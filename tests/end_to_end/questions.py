@@ -33,7 +33,7 @@ def assert_live_outcome(status, outcome):
 def short_review(repository, executor):
     """Return the shipped review with a lookback, since a short history gets advice only in a chosen window."""
     run = yaml.safe_load((repository / "deploy/kustomize/review/simulation.yaml").read_text())["spec"]["run"]
-    return {"run": {**run, "executor": executor, "tune": {"lookback": "14d"}}}
+    return {"duration": "30m", "run": {**run, "executor": executor, "tune": {"lookback": "30m"}}}
 
 
 def assert_review_advises(status):

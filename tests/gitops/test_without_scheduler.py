@@ -47,7 +47,6 @@ class Site:
         """Upgrade the release, restart the operator as its Deployment says, and return the chart's notes."""
         if self.operator is not None:
             self.operator.stop()
-        # The shop has an hour of history, which gets advice only in a window that the user chose.
         review = {"enabled": True, "run": {"tune": {"lookback": "14d"}}}
         modes = {"live": {"enabled": True, "prometheusURLs": [self.url], "prometheusSecret": "mimir"}, "review": review}
         values = {"workers": {"runtime": runtime}, "simulations": modes}

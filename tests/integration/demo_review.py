@@ -19,8 +19,9 @@ def show_review(rig, repository, folder, show):
         kubectl, operator = site.bench.kubectl, site.operator
         review = yaml.safe_load((repository / "deploy/kustomize/review/simulation.yaml").read_text())
         # An hour of history gets advice only in a window that the user chose.
-        review["spec"]["run"]["tune"] = {"lookback": "14d"}
-        print("$ kubectl apply --filename -  # deploy/kustomize/review/simulation.yaml, with tune: {lookback: 14d}")
+        review["spec"]["duration"] = "1h"
+        review["spec"]["run"]["tune"] = {"lookback": "1h"}
+        print("$ kubectl apply --filename -  # deploy/kustomize/review/simulation.yaml, with a window of 1h")
         print(kubectl("apply", "--filename=-", stdin=yaml.safe_dump(review)))
         settled(site.api, operator, "nightly")
         show(kubectl, "get", "sim")

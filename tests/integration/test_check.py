@@ -132,7 +132,7 @@ def test_nothing_is_changed_unless_every_query_works(cluster, check, query, argu
 
 
 def test_ctrl_c_cleans_up(cluster, check, tmp_path):
-    process = check([{"apply": [config_map("load")], "expect": [TRUE, {**FALSE, "within": "5m"}]}])
+    process = check([{"apply": [config_map("load")], "expect": [TRUE]}, {"expect": [{**FALSE, "within": "5m"}]}])
     next(line for line in process.stdout if "passed" in line)
     process.send_signal(signal.SIGINT)
     assert ended(process)[0] == 130

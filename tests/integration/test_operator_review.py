@@ -83,9 +83,11 @@ def command_with_the_patches_of(site, name, *words):
 
 def test_the_chart_s_review_waits_for_a_wrong_price_book_to_be_fixed(site):
     # The shop has an hour of history, which gets advice only in a window that the user chose.
-    review = {"enabled": True, "run": {"tune": {"lookback": "14d", "by": "app"}}}
+    review = {"enabled": True, "run": {"tune": {"lookback": "1h", "by": "app"}}}
     values = {"crds": {"enabled": False}, "simulations": {"live": {"enabled": True}, "review": review}}
-    site.bench.kubectl("apply", "--filename=-", stdin=yaml.safe_dump(rendered(values)["Simulation nightly"]))
+    nightly = rendered(values)["Simulation nightly"]
+    nightly["spec"]["duration"] = "1h"
+    site.bench.kubectl("apply", "--filename=-", stdin=yaml.safe_dump(nightly))
     result = settled(site.api, site.operator, "nightly")["result"]
     assert result["reason"] == "PricesInvalid"
     assert "line 3" in result["message"]
@@ -98,21 +100,22 @@ def test_the_chart_s_review_waits_for_a_wrong_price_book_to_be_fixed(site):
 
 def test_it_has_the_advice_and_the_costs_of_the_commands(site):
     last = status_of(site.api, "nightly")["lastResult"]
-    tuned = command_with_the_patches_of(site, "nightly", "tune", "--quick", "--lookback=14d")
+    tuned = command_with_the_patches_of(site, "nightly", "tune", "--quick", "--history=1h", "--lookback=1h")
     assert tuned["summary"].removeprefix(tuned["headline"]) in last["message"]
     assert "Nothing is broken" not in last["message"]
     repairs = [change["subject"] for change in tuned["changes"] if change["isRepair"]]
     assert [repair["object"] for repair in last["advice"]["repairs"]] == repairs != []
-    (cluster,) = command(site, "plan", "--no-replay")["candidates"]
+    (cluster,) = command(site, "plan", "--no-replay", "--history=1h")["candidates"]
     assert last["findingCount"] == len(cluster["findings"])
     cost = sum(row["monthly"] for row in cluster["allocation"]["byNamespace"][:-1])
     assert site.operator.metric("stowplan_review_namespace_cost_per_month") == pytest.approx(cost, rel=0.001)
     bill = {part: cluster["allocation"]["bill"][part] for part in ("used", "idle", "notRequested")}
-    assert {part: float(text) for part, text in last["costPerMonth"].items()} == pytest.approx(bill, rel=0.001)
+    # The command's hour ends later than the operator's, and the usage varies.
+    assert {part: float(text) for part, text in last["costPerMonth"].items()} == pytest.approx(bill, rel=0.02)
 
 
 def test_it_exports_the_table_of_the_command_by_a_label(site):
-    (cluster,) = command(site, "plan", "--no-replay", "--by=app")["candidates"]
+    (cluster,) = command(site, "plan", "--no-replay", "--history=1h", "--by=app")["candidates"]
     *rows, _ = cluster["allocation"]["byLabel"]
     pattern = r'stowplan_review_label_cost_per_month{label="app",label_value="(.+)",simulation="nightly"} (.+)'
     exported = {value: float(cost) for value, cost in re.findall(pattern, site.operator.get("/metrics").text)}

@@ -188,7 +188,7 @@ def test_a_trivial_saving_does_not_outweigh_a_side_effect(tmp_path, nodes, statu
     cluster = filled(Cluster(nodes, karpenter=["on-demand"], disruption=CONSOLIDATING), nodes)
     cluster.deployment("tiny", 2, cpu="50m").hpa("tiny", 2, "2m", 2)
     cluster.of("HorizontalPodAutoscaler")[0]["spec"]["minReplicas"] = 2
-    plan(tmp_path, cluster, "--set=hpa/tiny:min=1", "--fail-on=worse", "--fail-on=harm")
+    plan(tmp_path, cluster, "--set=hpa/tiny:min=1", "--no-peak", "--fail-on=worse", "--fail-on=harm")
     ranking = json.loads((tmp_path / "out/comparison.json").read_text())["verdict"]["ranking"]
     assert added(tmp_path) < 0
     assert {rank["candidate"]: rank["status"] for rank in ranking}["proposed"] == status

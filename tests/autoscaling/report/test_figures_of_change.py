@@ -9,11 +9,13 @@ from support.commands import invoke
 
 
 @pytest.mark.slow
-def test_the_page_of_a_change_of_requests(tmp_path):
-    done = invoke("plan", "--example", "--set=deploy/search:cpu=1500m", "--seeds=1", "-j1", "--results", tmp_path)
+def test_the_page_of_a_change_of_requests(tmp_path, monkeypatch):
+    # The terminal shortens a step that has long paths.
+    monkeypatch.chdir(tmp_path)
+    done = invoke("plan", "--example", "--set=deploy/search:cpu=1500m", "--seeds=1", "-j1", "--results", "out")
     page, comparison = (
-        (tmp_path / "report.html").read_text(),
-        read_comparison((tmp_path / "comparison.json").read_bytes()),
+        (tmp_path / "out/report.html").read_text(),
+        read_comparison((tmp_path / "out/comparison.json").read_bytes()),
     )
     step = re.search(r"Next: apply the patches in \S+ Their undo is in \S+", " ".join(done.stdout.split()))
     assert step[0] in page
