@@ -52,6 +52,8 @@ class App(msgspec.Struct):
     zone: str
     tolerates: bool
     never_preempts: bool
+    beside: str = ""
+    """The app with which its pods must share a node."""
     made: int = 0
 
     def pod(self, name: str) -> Pod:
@@ -68,6 +70,11 @@ class App(msgspec.Struct):
             term = PodAffinityTerm(label_selector=selector, topology_key=HOSTNAME)
             anti = PodAffinity(required_during_scheduling_ignored_during_execution=(term,))
             spec = replace(spec, affinity=Affinity(pod_anti_affinity=anti))
+        if self.beside:
+            partner = LabelSelector(match_labels={"app": self.beside})
+            term = PodAffinityTerm(label_selector=partner, topology_key=HOSTNAME)
+            together = PodAffinity(required_during_scheduling_ignored_during_execution=(term,))
+            spec = replace(spec, affinity=replace(spec.affinity or Affinity(), pod_affinity=together))
         if self.spread:
             constraint = TopologySpreadConstraint(
                 max_skew=1, topology_key=ZONE, when_unsatisfiable="DoNotSchedule", label_selector=selector

@@ -15,7 +15,7 @@
 |     | node and victims are those of the scalar reference, disruption budgets included | at each preemption |
 | I11 | at most one worker leads; no write leaves behind the fence; each bind has the lease's epoch | at each step |
 | I15, I16 | the same configuration twice changes nothing; a refused one leaves the old one running | at each edit |
-| I17 | no bind leaves for room in which its worker has seen another scheduler's pod | at each request |
+| I17 | beside a second scheduler, each bind keeps its hard spread and affinities (hard_rules.py) | at rest |
 
 I14 (same seed, same log) is a test of its own. I9, on gangs, is in test_gang_crashes.py. I12 and I13 are about
 node supply and HPA: no worker has any.
@@ -36,9 +36,10 @@ from stowplan_scheduler.framework.interface import PostFilterResult
 from stowplan_scheduler.objects import Node, Pod, key_of
 from stowplan_scheduler.quantity import parse_quantity
 
+from .hard_rules import HardRules
 from .judge import feasible_nodes, judge_choice, judge_preemption
 from .plan import Fault
-from .profiles import OTHER, OURS, reference_profiles
+from .profiles import OURS, reference_profiles
 from .violation import Violation
 from .world import ENDED, Answered
 
@@ -80,6 +81,7 @@ class Checks:
         """By pod UID and process."""
         self._landed: dict[str, Decided] = {}
         """The decision by which a pod came to its node."""
+        self._hard_rules = HardRules(simulation.plan)
 
     # ---- room ------------------------------------------------------------------------------------
 
@@ -140,21 +142,7 @@ class Checks:
         if len(process.binds_in_flight) >= process.machine.settings.max_binds_in_flight:
             raise Violation("I2", f"{process.name} has more binds in flight than allowed", request.key)
         process.binds_in_flight[request.id] = request
-        self._check_room(process, request, pod)
-
-    def _check_room(self, process: Process, request: BindPod, pod: Pod) -> None:
-        """I17. A node that shrinks or is replaced, a thief and a late request overfill nodes in other ways."""
-        if {Fault.NODE_SHRUNK, Fault.NODE_DELETED, Fault.THIEF, Fault.LATE_REQUEST} & self._sim.plan.faults:
-            return
-        decided = self._decided[request.uid, process.name][-1]
-        there = [
-            other
-            for other in process.view.values()
-            if other.spec.node_name == request.node
-            and (other.metadata.uid in decided.counted or other.spec.scheduler_name == OTHER)
-        ]
-        if not _fits(process.nodes[request.node], [*there, pod]):
-            raise Violation("I17", f"{process.name} binds a pod to {request.node}, whose room is taken", request.key)
+        self._hard_rules.sent(process, request.uid)
 
     def sent(self, process: Process, request: Request) -> None:
         """A request passed the fence and leaves."""
@@ -185,6 +173,7 @@ class Checks:
                 barrier=process.barrier,
             )
         )
+        self._hard_rules.decided(process, record)
         if self._decisions % 3 == 0:
             judge_choice(process, record)
 
@@ -257,6 +246,7 @@ class Checks:
         if held is None or held[0] != record.uid:
             return
         if record.moment is Moment.UNBOUND:
+            self._hard_rules.given_up(process, record)
             self._given_up(process, record)
             del process.assumed[record.pod]
         elif record.moment in {Moment.SEEN_BOUND, Moment.GONE}:
@@ -340,7 +330,8 @@ class Checks:
     # ---- at rest ---------------------------------------------------------------------------------
 
     def at_rest(self) -> None:
-        """I4, I5 and I6 once nothing goes wrong any more and everything had time."""
+        """I4, I5, I6 and I17 once nothing goes wrong any more and everything had time."""
+        self._hard_rules.check()
         leaders = [process for process in self._sim.processes if process.leading]
         if len(leaders) != 1:
             raise Violation("I11", f"{len(leaders)} workers lead at rest")
@@ -432,8 +423,6 @@ class Checks:
 
 GIVEN_UP = (
     "preempted by",
-    "took the room",
-    "no longer admits",
     "is no longer the leader",
     "is already assigned to node",
     "is being deleted",
