@@ -9,11 +9,12 @@ from .measured import MeasuredGates
 from .nominator import NominatingMode
 from .object_events import node_update_events, pod_update_events
 from .places import AlreadyQueuedError, PendingPods, Place, QueueInvariantError
-from .queued_pod import SECOND, QueuedPodInfo
+from .queued_pod import SECOND, SET_ASIDE, QueuedPodInfo, move_order
 from .scheduling_queue import SchedulingQueue
 
 __all__ = [
     "SECOND",
+    "SET_ASIDE",
     "AlreadyQueuedError",
     "HintMap",
     "MeasuredGates",
@@ -26,6 +27,7 @@ __all__ = [
     "SchedulingQueue",
     "Strategy",
     "earlier",
+    "move_order",
     "node_update_events",
     "pod_update_events",
 ]

@@ -11,7 +11,7 @@ from typing import TYPE_CHECKING
 from .active_queue import ActiveQueue
 from .backoff_queue import BackoffQueue
 from .places import AlreadyQueuedError, PendingPods, Place, QueueInvariantError
-from .queued_pod import QueuedPodInfo, move_order
+from .queued_pod import SET_ASIDE, QueuedPodInfo, move_order
 from .unschedulable import UnschedulablePods
 
 if TYPE_CHECKING:
@@ -59,12 +59,13 @@ class QueueParts:
                 raise AlreadyQueuedError(f"Pod {key} is already present in {article}{name} queue")
 
     def counts(self) -> dict[Place, int]:
-        """How many pods are where."""
+        """How many pods are where. One that is set aside fits a node, so it counts as backing off."""
         gated = self._unschedulable.gated_count
+        aside = sum(pod.unschedulable_plugins == {SET_ASIDE} for pod in self._unschedulable)
         return {
             Place.ACTIVE: len(self._active),
-            Place.BACKOFF: len(self._backoff),
-            Place.UNSCHEDULABLE: len(self._unschedulable) - gated,
+            Place.BACKOFF: len(self._backoff) + aside,
+            Place.UNSCHEDULABLE: len(self._unschedulable) - gated - aside,
             Place.GATED: gated,
             Place.IN_FLIGHT: len(self._active.in_flight),
         }

@@ -11,6 +11,9 @@ from stowplan_scheduler.framework.pod_info import PodInfo
 SECOND = 1_000_000_000
 """Nanoseconds per second."""
 
+SET_ASIDE = "SetAside"
+"""The label, and the rejector, of a pod that found a node but is to be tried again."""
+
 _NOBODY: frozenset[str] = frozenset()
 
 

@@ -28,7 +28,7 @@ BIG = nominated(waiting("big", "1", THEIRS, priority=1000))
 @pytest.mark.parametrize(("priority", "binds"), [(0, 0), (1000, 0), (1001, 1)])
 def test_room_is_kept_for_another_schedulers_nominee_unless_our_pod_is_more_important(priority, binds):
     desk = Desk(small(), BIG, waiting(priority=priority))
-    assert len(of(BindPod, desk.settle(5 * SECOND))) == binds
+    assert len(of(BindPod, desk.settle(10 * SECOND))) == binds
 
 
 @pytest.mark.parametrize(

@@ -180,7 +180,7 @@ def test_it_never_asks_for_anything_and_pods_that_name_it_wait() -> None:
     assert desk.settle(600 * SECOND) == []
     assert desk.machine.pending()["held"] == 1
     desk.machine.reconfigure(packing(Mode.ACTIVE), desk.now)
-    assert the(BindPod, desk.tick()).key == "default/p1"
+    assert the(BindPod, desk.settle(desk.now + SECOND)).key == "default/p1"
     assert desk.machine.shadow_reports() == {}
 
 
