@@ -4,6 +4,7 @@ import hashlib
 import re
 
 RELEASED = {
+    "0.18.0": "f99eb125a961",
     "0.17.0": "0c5b06c306f7",
     "0.16.0": "e316ea06bf3a",
     "0.15.0": "2603443ce66d",
