@@ -34,6 +34,7 @@ out=$build/bin
 # -trimpath makes the result independent of the folder of the clone, so that another clone finds the same cache entries.
 export CGO_ENABLED=0
 # The compiler spends much of its time collecting garbage. This does not change what is built.
+if [ "${STOWPLAN_QUICK_BUILD:-}" = 1 ]; then GOGC=${GOGC:-1000}; fi
 export GOGC=${GOGC:-300} GOMEMLIMIT=${GOMEMLIMIT:-3GiB}
 # The linker drops the debug information, so the compiler need not make it.
 flags=(-trimpath -gcflags all=-dwarf=false -buildvcs=false -mod=readonly -ldflags "-s -w")
