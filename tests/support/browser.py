@@ -10,6 +10,8 @@ from typing import TYPE_CHECKING
 
 import pytest
 
+from .skips import Need, skip
+
 if TYPE_CHECKING:
     from playwright.sync_api import Browser
 
@@ -23,7 +25,7 @@ def chromium() -> str:
     if found is None:
         if os.environ.get("STOWPLAN_REQUIRE_BROWSER") == "1":
             pytest.fail(f"{HOW}; STOWPLAN_REQUIRE_BROWSER=1 forbids skipping")
-        pytest.skip(HOW)
+        skip(HOW, Need("Chromium", "apt-get install chromium"))
     return found
 
 

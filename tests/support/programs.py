@@ -6,6 +6,8 @@ from pathlib import Path
 
 import pytest
 
+from .skips import Need, skip
+
 LIST = Path(__file__).parents[1] / "programs.txt"
 
 
@@ -24,9 +26,12 @@ def program(name):
     directory = installed(name)
     found = str(directory / name) if directory else shutil.which(name)
     if found is None:
-        missing(f"needs {name}: run tests/install-programs.sh {name}")
+        missing(f"needs {name}: run tests/install-programs.sh {name}", Need(name, "tests/install-programs.sh"))
     return found
 
 
-def missing(reason):
-    (pytest.fail if os.environ.get("STOWPLAN_REQUIRE_ORACLE") == "1" else pytest.skip)(reason)
+def missing(reason, need=None):
+    """Skip the test, or fail it in CI."""
+    if os.environ.get("STOWPLAN_REQUIRE_ORACLE") == "1":
+        pytest.fail(reason)
+    skip(reason, need)

@@ -1,14 +1,15 @@
 """Real Prometheus and VictoriaMetrics on loopback, backfilled from an OpenMetrics file."""
 
-import os
 import shutil
 import socket
 import subprocess
 import time
 from contextlib import contextmanager
 
-import pytest
 import requests
+
+from .programs import missing
+from .skips import Need
 
 PROMETHEUS = "prometheus"
 VICTORIA = "victoria-metrics"
@@ -18,8 +19,8 @@ def program(name):
     """Skips the test without it, except in CI."""
     found = shutil.which(name) or shutil.which(name, path="/usr/sbin")
     if found is None:
-        reason = f"needs {name}: apt-get install prometheus victoria-metrics openssl nginx"
-        (pytest.fail if os.environ.get("STOWPLAN_REQUIRE_ORACLE") == "1" else pytest.skip)(reason)
+        command = "apt-get install prometheus victoria-metrics openssl nginx"
+        missing(f"needs {name}: {command}", Need(name, command))
     return found
 
 
