@@ -34,7 +34,7 @@ from worker_simulation.simulation import Failure, Simulation, run
 # Without coverage, which would more than double the time and is owed by the tests of each part.
 pytestmark = [pytest.mark.slow, pytest.mark.no_cover]
 
-SAMPLE = (*range(17), 96, 99, 180, 492)
+SAMPLE = (*range(17), 96, 99, 107, 180, 492)
 """These seeds reach every fault and branch. If one is no longer reached, add a seed that reaches it."""
 
 SEEDS = sorted({*range(200), *SAMPLE}) if EXHAUSTIVE else SAMPLE
