@@ -15,33 +15,51 @@ from stowplan_autoscaling.judge.pricing.placement import Placement
 from stowplan_operator.planning import Inputs, quick
 from stowplan_operator.recording import Contents, write_recording
 from stowplan_operator.snapshot.writing import SnapshotResult
+from support.before_replay import ending_before_replay
 from support.commands import invoke
 from support.drill_clusters import Cluster
 from support.eks_dump import stored, workload
+from support.few_services import few_services
 from support.small_run_trial import LEAST_DECIDED, ask
 from support.varied_clusters import cluster_named
 
 SERVICE, WEB = "team-3/app-009", "team-2/app-001"
+FEW = "few services"
+
+
+def run_plan(folder, *options, shape="small pods", code=0):
+    """Plan on a varied cluster, or on FEW, and return the result of the command."""
+    cluster, history = few_services("app-006", "app-009", "app-013") if shape == FEW else cluster_named(shape)
+    contents = Contents(
+        taken=history.end, objects=cluster.objects, listing=SnapshotResult(), histories=[history], usage=None,
+        is_generated=True,
+    )  # fmt: skip
+    with (folder / "day.stowplan").open("wb") as file:
+        write_recording(contents, file)
+    (folder / "types.csv").write_bytes(cluster.catalog)
+    inputs = "--snapshot", folder / "day.stowplan", "--catalog", folder / "types.csv"
+    return invoke("plan", *inputs, "--results", folder / "out", "-j1", *options, code=code)
+
+
+def stored_comparison(folder):
+    return json.loads((folder / "out/comparison.json").read_text())
 
 
 @pytest.fixture
 def plan(tmp_path):
     """Return a function that plans on a small cluster, and returns the output and the comparison."""
 
-    def run(*options, shape="small pods", code=0):
-        cluster, history = cluster_named(shape)
-        contents = Contents(
-            taken=history.end, objects=cluster.objects, listing=SnapshotResult(), histories=[history], usage=None,
-            is_generated=True,
-        )  # fmt: skip
-        with (tmp_path / "day.stowplan").open("wb") as file:
-            write_recording(contents, file)
-        (tmp_path / "types.csv").write_bytes(cluster.catalog)
-        inputs = "--snapshot", tmp_path / "day.stowplan", "--catalog", tmp_path / "types.csv"
-        result = invoke("plan", *inputs, "--results", tmp_path / "out", "-j1", *options, code=code)
-        return result, json.loads((tmp_path / "out/comparison.json").read_text())
+    def run(*options, **more):
+        return run_plan(tmp_path, *options, **more), stored_comparison(tmp_path)
 
     return run
+
+
+def scope_of(folder, *options, shape):
+    """Return whether --quick needs the whole cluster, and why. The whole cluster does not run."""
+    with ending_before_replay() as reasons:
+        run_plan(folder, "--quick", *options, "--no-report", "--seeds=1", shape=shape)
+    return {"isWholeCluster": True, "reason": reasons[0]} if reasons else stored_comparison(folder)["scope"]
 
 
 def added_cost(comparison):
@@ -80,12 +98,14 @@ def test_a_small_run_names_its_workloads_and_leaves_out_what_did_not_run(plan, t
 
 @pytest.mark.slow
 def test_a_small_run_states_no_wait_for_a_node(plan):
-    _, comparison = plan("--quick", f"--set=hpa/{WEB}:spec.behavior.scaleUp.stabilizationWindowSeconds=120")
+    slower = f"--set=hpa/{WEB}:spec.behavior.scaleUp.stabilizationWindowSeconds=120"
+    _, comparison = plan("--quick", slower, "--no-report")
     assert not comparison["scope"]["isWholeCluster"]
     assert comparison["candidates"][1]["wait"]["after"]["node"] is None
 
 
 @pytest.mark.slow
+@pytest.mark.shares_runs
 def test_both_scopes_fail_a_cost_gate_and_the_whole_run_shows_the_small_one_first(plan):
     options = f"--set=deploy/{SERVICE}:replicas=4", "--max-cost-increase=1", "--no-report", "--seeds=1"
     _, small = plan("--quick", *options, code=3)
@@ -99,8 +119,10 @@ def test_both_scopes_fail_a_cost_gate_and_the_whole_run_shows_the_small_one_firs
 
 
 @pytest.mark.slow
-def test_no_hint_promises_that_quick_would_stop_where_it_would_go_on(plan):
-    result, _ = plan(f"--set=deploy/{SERVICE}:replicas=4", "--fail-on=inconclusive", "--no-report", "--seeds=1")
+def test_no_hint_promises_that_quick_would_stop_where_it_would_go_on(tmp_path):
+    with ending_before_replay() as reasons:
+        result = run_plan(tmp_path, f"--set=deploy/{SERVICE}:replicas=4", "--fail-on=inconclusive", "--seeds=1")
+    assert reasons == ["only it can tell whether the result is inconclusive"]
     assert "--quick would stop" not in result.stderr
 
 
@@ -116,8 +138,9 @@ def test_harm_ends_the_question(plan):
 
 
 @pytest.mark.slow
+@pytest.mark.shares_runs
 def test_a_doubt_about_the_price_does_not_delay_the_answer_about_harm(plan):
-    result, comparison = plan("--quick", f"--set=hpa/{WEB}:target=25", "--no-report", "--seeds=1")
+    result, comparison = plan("--quick", f"--set=hpa/{WEB}:target=35", "--no-report", "--seeds=1")
     assert "The cost needs the whole replay." in on_one_line(result.stderr)
     assert "Next: let the whole replay finish" in result.stderr
     assert "would stop at it" not in result.stderr
@@ -130,29 +153,29 @@ def test_the_replay_and_the_short_run_of_today_share_one_load_of_the_snapshot(pl
     calls, load = [], simulation.load_snapshot
     monkeypatch.setattr(simulation, "load_snapshot", lambda *arguments: calls.append(arguments) or load(*arguments))
     monkeypatch.setattr("stowplan_operator.planning.inquiry._LONG_REPLAY", 0)
-    result, _ = plan("--details", "--no-report", "--seeds=1")
+    result, _ = plan("--details", "--no-report", "--seeds=1", shape=FEW)
     assert "simulating some minutes of today's state" in result.stderr
     assert len(calls) == 1
 
 
-@pytest.mark.slow
 def test_without_a_change_quick_needs_no_replay(plan):
-    _, comparison = plan("--quick", "--no-report")
+    _, comparison = plan("--quick", "--no-report", shape=FEW)
     assert not comparison["scope"]["isReplayed"]
 
 
 @pytest.mark.slow
+@pytest.mark.shares_runs
 @pytest.mark.parametrize(
-    ("options", "reason"),
+    ("shape", "options", "reason"),
     [
-        (["--set=nodepool/general:consolidateAfter=5m"], "can affect other pods"),
-        ([f"--set=deploy/{SERVICE}:replicas=1"], "without a spare replica"),
-        ([f"--set=deploy/{SERVICE}:replicas=4", "--fail-on=inconclusive"], "only it can tell"),
-        ([f"--set=deploy/{SERVICE}:replicas=4", "--no-prometheus"], "no history"),
+        (FEW, ["--set=nodepool/general:consolidateAfter=5m"], "can affect other pods"),
+        ("small pods", [f"--set=deploy/{SERVICE}:replicas=1"], "without a spare replica"),
+        ("small pods", [f"--set=deploy/{SERVICE}:replicas=4", "--fail-on=inconclusive"], "only it can tell"),
+        (FEW, [f"--set=deploy/{SERVICE}:replicas=4", "--no-prometheus"], "no history"),
     ],
 )
-def test_the_whole_cluster_runs_where_it_matters_and_the_answer_says_why(plan, options, reason):
-    result, comparison = plan("--quick", *options, "--no-report", "--seeds=1")
+def test_the_whole_cluster_runs_where_it_matters_and_the_answer_says_why(plan, shape, options, reason):
+    result, comparison = plan("--quick", *options, "--no-report", "--seeds=1", shape=shape)
     assert comparison["scope"]["isWholeCluster"]
     assert reason in comparison["scope"]["reason"]
     assert f"The whole cluster ran, because {comparison['scope']['reason']}." in on_one_line(result.stdout)
@@ -182,21 +205,20 @@ def test_the_whole_cluster_runs_where_it_matters_and_the_answer_says_why(plan, o
         ("group at its minimum", ["--set=deploy/app-010:cpu=+10%"], ""),
     ],
 )
-def test_a_small_run_declines_only_where_it_cannot_know(plan, shape, options, reason):
-    _, comparison = plan("--quick", *options, "--no-report", "--seeds=1", shape=shape)
-    assert reason in comparison["scope"]["reason"]
-    assert comparison["scope"]["isWholeCluster"] == bool(reason), comparison["scope"]
+def test_a_small_run_declines_only_where_it_cannot_know(tmp_path, shape, options, reason):
+    scope = scope_of(tmp_path, *options, shape=shape)
+    assert reason in scope["reason"]
+    assert scope["isWholeCluster"] == bool(reason), scope
 
 
 @pytest.mark.slow
 @pytest.mark.parametrize(("limit", "is_whole"), [(100, True), (700, False)])
-def test_a_gap_that_a_reviewer_may_accept_does_not_decide_the_cost_gate(plan, monkeypatch, limit, is_whole):
+def test_a_gap_that_a_reviewer_may_accept_does_not_decide_the_cost_gate(tmp_path, monkeypatch, limit, is_whole):
     statuses_of = quick.statuses_of
     monkeypatch.setattr(quick, "statuses_of", lambda report: [*statuses_of(report), "not evaluated"])
     gate = "--fail-on=harm,not-evaluated", f"--max-cost-increase={limit}"
     change = "--set=deploy/team-2/app-007:replicas=18"
-    _, comparison = plan("--quick", change, *gate, "--no-report", "--seeds=1", shape="steady small pods")
-    assert comparison["scope"]["isWholeCluster"] == is_whole
+    assert scope_of(tmp_path, change, *gate, shape="steady small pods")["isWholeCluster"] == is_whole
 
 
 @pytest.mark.slow
@@ -222,7 +244,8 @@ def test_a_new_workload_does_not_fail_the_gate_for_the_lack_of_a_backtest(plan, 
     new = stored("Deployment", "new", workload("Deployment", "new", 3)["spec"], namespace="team-0")
     new["spec"]["template"]["spec"]["containers"][0]["resources"] = {"requests": {"cpu": "50m", "memory": "64Mi"}}
     (tmp_path / "new.json").write_text(json.dumps(new))
-    _, comparison = plan("--quick", "-f", tmp_path / "new.json", "--fail-on=no-backtest", "--no-report", "--seeds=1")
+    options = "-f", tmp_path / "new.json", "--fail-on=no-backtest", "--no-report", "--seeds=1"
+    _, comparison = plan("--quick", *options, shape="roomy fixed nodes")
     assert "asks for a backtest" in comparison["scope"]["reason"]
 
 

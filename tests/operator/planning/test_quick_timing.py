@@ -8,7 +8,9 @@ import pytest
 
 from stowplan_operator.recording import Contents, write_recording
 from stowplan_operator.snapshot.writing import SnapshotResult
+from support.before_replay import ending_before_replay
 from support.commands import invoke
+from support.few_services import few_services
 from support.varied_clusters import cluster_named
 from support.weeks import TwoWeeks, on_days, on_weekdays
 
@@ -44,36 +46,42 @@ def app(spec):
     return spec["template"]["spec"]["containers"][0]
 
 
-@pytest.fixture
-def plan(tmp_path):
-    """Return a function that plans one edit, and returns the scope and the candidate. `today` edits the cluster."""
+def run_plan(folder, recorded, edit, *options, today=None, code=0):
+    """Plan one edit of a cluster with its history. `today` edits the cluster."""
+    cluster, history = recorded
+    objects = deepcopy(cluster.objects)
+    if today:
+        today(objects)
+    contents = Contents(
+        taken=history.end, objects=objects, listing=SnapshotResult(), histories=[history], usage=None,
+        is_generated=True,
+    )  # fmt: skip
+    with (folder / "day.stowplan").open("wb") as file:
+        write_recording(contents, file)
+    kind, name, change = edit
+    edited = deepcopy(next(value for value in objects if (value["kind"], value["metadata"]["name"]) == (kind, name)))
+    edited["metadata"] = {"namespace": edited["metadata"]["namespace"], "name": name}
+    change(edited["spec"])
+    (folder / "edit.json").write_text(json.dumps(edited))
+    (folder / "types.csv").write_bytes(cluster.catalog)
+    inputs = "--snapshot", folder / "day.stowplan", "--catalog", folder / "types.csv"
+    usual = "-f", folder / "edit.json", "--results", folder / "out", "-j1", "--seeds=1", "--no-report"
+    invoke("plan", *inputs, *usual, *options, code=code)
 
-    def run(edit, *options, today=None, code=0):
-        cluster, history = cluster_named("small pods")
-        objects = deepcopy(cluster.objects)
-        if today:
-            today(objects)
-        contents = Contents(
-            taken=history.end, objects=objects, listing=SnapshotResult(), histories=[history], usage=None,
-            is_generated=True,
-        )  # fmt: skip
-        with (tmp_path / "day.stowplan").open("wb") as file:
-            write_recording(contents, file)
-        kind, name, change = edit
-        edited = deepcopy(
-            next(value for value in objects if (value["kind"], value["metadata"]["name"]) == (kind, name))
-        )
-        edited["metadata"] = {"namespace": edited["metadata"]["namespace"], "name": name}
-        change(edited["spec"])
-        (tmp_path / "edit.json").write_text(json.dumps(edited))
-        (tmp_path / "types.csv").write_bytes(cluster.catalog)
-        inputs = "--snapshot", tmp_path / "day.stowplan", "--catalog", tmp_path / "types.csv"
-        usual = "-f", tmp_path / "edit.json", "--results", tmp_path / "out", "-j1", "--seeds=1", "--no-report"
-        invoke("plan", *inputs, *usual, *options, code=code)
-        comparison = json.loads((tmp_path / "out/comparison.json").read_text())
-        return comparison["scope"], comparison["candidates"][1]
 
-    return run
+def plan(folder, recorded, edit, *options, **more):
+    """Return the scope and the candidate of the answer about one edit."""
+    run_plan(folder, recorded, edit, *options, **more)
+    comparison = json.loads((folder / "out/comparison.json").read_text())
+    return comparison["scope"], comparison["candidates"][1]
+
+
+def why_whole(folder, edit, today):
+    """Return why --quick needs the whole cluster for one edit. The whole cluster does not run."""
+    with ending_before_replay() as reasons:
+        run_plan(folder, cluster_named("small pods"), edit, "--quick", today=today)
+    assert reasons, "the small run has decided"
+    return reasons[0]
 
 
 @pytest.mark.parametrize(
@@ -86,8 +94,8 @@ def plan(tmp_path):
     ],
     ids=["probe", "grace period", "strategy", "budget"],
 )
-def test_an_everyday_edit_passes_with_a_small_run(plan, edit):
-    scope, candidate = plan(edit, "--quick", "--fail-on=harm,not-evaluated")
+def test_an_everyday_edit_passes_with_a_small_run(tmp_path, edit):
+    scope, candidate = plan(tmp_path, cluster_named("small pods"), edit, "--quick", "--fail-on=harm,not-evaluated")
     assert (scope["isWholeCluster"], candidate["outcome"]["word"]) == (False, "No harm found")
 
 
@@ -122,9 +130,12 @@ def with_full_quota(objects, room=0):
         pytest.param(budget(SERVICE, minAvailable=3), None, "Harm", id="no eviction"),
     ],
 )  # fmt: skip
-def test_a_harmful_edit_has_the_same_verdict_with_and_without_quick(plan, edit, today, word):
-    _, quick = plan(edit, "--quick", "--fail-on=harm", code=3 if word == "Harm" else 0, today=today)
-    scope, whole = plan(edit, today=today)
+def test_a_harmful_edit_has_the_same_verdict_with_and_without_quick(tmp_path, edit, today, word):
+    _, name, _ = edit
+    few = few_services(name, UNPROTECTED, "app-013")
+    small, quick = plan(tmp_path, few, edit, "--quick", "--fail-on=harm", code=3 if word == "Harm" else 0, today=today)
+    assert small["reason"] == ""
+    scope, whole = plan(tmp_path, few, edit, today=today)
     assert scope["isWholeCluster"]
     assert quick["outcome"]["word"] == whole["outcome"]["word"] == word
 
@@ -136,11 +147,9 @@ def with_priority_of_one_pod(objects):
     pod["spec"] = pod["spec"] | {"priorityClassName": "apps", "priority": 1000}
 
 
-def test_only_the_whole_cluster_shows_whether_pods_of_an_unknown_priority_find_room(plan):
+def test_only_the_whole_cluster_shows_whether_pods_of_an_unknown_priority_find_room(tmp_path):
     edit = "Deployment", SERVICE, lambda spec: spec.update(replicas=4)
-    scope, _ = plan(edit, "--quick", today=with_priority_of_one_pod)
-    assert scope["isWholeCluster"]
-    assert "differ in their priority" in scope["reason"]
+    assert "differ in their priority" in why_whole(tmp_path, edit, with_priority_of_one_pod)
 
 
 def with_stated_need(objects):
@@ -173,10 +182,8 @@ def with_second_budget(objects):
         (budget(SERVICE, maxUnavailable="10%"), with_second_budget, "may block drains"),
     ],
 )
-def test_the_whole_cluster_runs_where_drains_matter(plan, edit, today, reason):
-    scope, _ = plan(edit, "--quick", today=today)
-    assert scope["isWholeCluster"]
-    assert reason in scope["reason"]
+def test_the_whole_cluster_runs_where_drains_matter(tmp_path, edit, today, reason):
+    assert reason in why_whole(tmp_path, edit, today)
 
 
 def preempting_neighbour(load, replicas=1):
