@@ -18,7 +18,7 @@ from support.eks_dump import stored
 from support.placebo_trial import loose
 from support.priced_clusters import NODE, grouped, plan
 
-pytestmark = pytest.mark.slow
+pytestmark = [pytest.mark.slow, pytest.mark.shares_runs]
 
 SURGE_FIRST = {"type": "RollingUpdate", "rollingUpdate": {"maxSurge": 1, "maxUnavailable": 0}}
 LABEL = {"template": {"metadata": {"labels": {"team": "shop"}}}}

@@ -12,12 +12,14 @@ from stowplan_autoscaling.experiment.peak.running import PeakRun, PeakRunner
 from stowplan_autoscaling.fitting import Signal
 from stowplan_autoscaling.fitting.lookback.earlier_peaks import with_earlier_peaks
 from stowplan_autoscaling.fitting.lookback.reducing import LongHistory
+from stowplan_autoscaling.runs.executors.runner import InProcess
 from stowplan_autoscaling.tuning.usage import ContainerUse, Lookback, ResourceUse, WorkloadUse
 from stowplan_operator.planning import Inputs, Proposal, driver, plan, prepared, stages, tuning_input
 from stowplan_operator.recording import Recording
 from support.commands import invoke
 from support.prometheus import serving
 from support.recorded_cluster import NAMESPACE, Life, RecordedCluster, container
+from support.shared_runs import sharing
 from support.weeks import DAY, END, HOUR, MIB, MONDAY, TwoWeeks, on_days, on_weekdays
 
 WEB = "Deployment shop/web"
@@ -27,6 +29,17 @@ REQUESTS = {"type": "Pods", "pods": {"metric": {"name": "rps"}, "target": {"type
 
 class PeakCheckedError(Exception):
     pass
+
+
+@pytest.fixture(scope="module")
+def finished_runs(tmp_path_factory):
+    return tmp_path_factory.mktemp("finished-runs")
+
+
+@pytest.fixture(autouse=True)
+def shared_runs(monkeypatch, finished_runs):
+    """Make each small run and each run at a peak once, as `shares_runs` does for those of the whole cluster."""
+    monkeypatch.setattr(InProcess, "run", sharing(InProcess.run, finished_runs))
 
 
 @pytest.fixture
@@ -246,6 +259,7 @@ def test_only_a_cut_needs_the_two_weeks_that_could_not_be_read(at_peak, tmp_path
 
 @pytest.mark.slow
 @pytest.mark.every_case
+@pytest.mark.shares_runs
 @pytest.mark.parametrize(
     ("limit", "gate", "word", "code"),
     [

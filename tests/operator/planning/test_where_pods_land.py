@@ -15,7 +15,7 @@ from support.landing_clusters import configuration, default_spread, no_image_loc
 from support.placebo_trial import PACKING, manifests
 from support.priced_clusters import candidates, plan
 
-pytestmark = pytest.mark.slow
+pytestmark = [pytest.mark.slow, pytest.mark.shares_runs]
 
 GKE, EKS, AKS = "cloud.google.com/gke-nodepool", "eks.amazonaws.com/nodegroup", "kubernetes.azure.com/agentpool"
 MOST_ALLOCATED = with_args("NodeResourcesFit", scoringStrategy={"type": "MostAllocated"})
