@@ -1,5 +1,7 @@
 """An edit is called a fix only after it has ended its symptom in a run of the user's cluster, without harm."""
 
+from unittest.mock import patch
+
 import pytest
 from msgspec.structs import replace
 
@@ -17,6 +19,7 @@ from stowplan_autoscaling.runs.executors.executor import Silent
 from stowplan_autoscaling.runs.executors.runner import InProcess
 from stowplan_autoscaling.runs.storage.comparison import Finding
 from stowplan_operator.planning import Inputs, Proposal, drill, plan
+from stowplan_operator.planning.today import Today
 from support import priced_clusters
 from support.drill_clusters import Cluster
 from support.eks_dump import stored
@@ -91,7 +94,9 @@ def test_the_early_answer_has_its_tried_command_too(tmp_path):
 
 def tried(folder, cluster, findings):
     """Return the findings as the answer about a cluster would have them after the run of their edits."""
-    report = asked(folder, cluster)
+    # These findings replace the cluster's own, whose fixes therefore need no run.
+    with patch.object(Today, "with_tried_fixes", lambda _self, _plan, _progress, report: report):
+        report = asked(folder, cluster)
     report = replace(report, candidates=(replace(report.candidates[0], findings=tuple(findings)),))
     runs = ShortRuns(plan_of(str(folder / "out/simulation.yaml")), lambda: "", str(folder), lambda: False)
     return with_tried_fixes(report, runs, Silent()).candidates[0].findings
