@@ -98,8 +98,7 @@ def test_a_small_run_names_its_workloads_and_leaves_out_what_did_not_run(plan, t
 
 @pytest.mark.slow
 def test_a_small_run_states_no_wait_for_a_node(plan):
-    slower = f"--set=hpa/{WEB}:spec.behavior.scaleUp.stabilizationWindowSeconds=120"
-    _, comparison = plan("--quick", slower, "--no-report")
+    _, comparison = plan("--quick", f"--set=hpa/{WEB}:spec.behavior.scaleUp.stabilizationWindowSeconds=120")
     assert not comparison["scope"]["isWholeCluster"]
     assert comparison["candidates"][1]["wait"]["after"]["node"] is None
 
@@ -158,8 +157,9 @@ def test_the_replay_and_the_short_run_of_today_share_one_load_of_the_snapshot(pl
     assert len(calls) == 1
 
 
+@pytest.mark.slow
 def test_without_a_change_quick_needs_no_replay(plan):
-    _, comparison = plan("--quick", "--no-report", shape=FEW)
+    _, comparison = plan("--quick", "--no-report")
     assert not comparison["scope"]["isReplayed"]
 
 
