@@ -2,7 +2,7 @@
 
 import os
 import resource
-import signal
+import shutil
 from contextlib import closing
 from functools import partial
 from multiprocessing import active_children
@@ -18,6 +18,7 @@ from stowplan_autoscaling.runs.executors.run_queue import RunQueue, runs_of
 from stowplan_autoscaling.runs.executors.runner import InProcess
 from stowplan_autoscaling.runs.executors.worker import Worker
 from support.experiments import Heard, contents, written
+from support.warm_workers import fork_workers
 
 pytestmark = [pytest.mark.slow, pytest.mark.processes]
 
@@ -39,12 +40,20 @@ def out(tmp_path):
     return tmp_path / "out"
 
 
+@pytest.fixture(scope="module")
+def inputs(tmp_path_factory):
+    folder = tmp_path_factory.mktemp("inputs")
+    return {
+        "short": plan_of(written(folder), duration=MINUTE).first,
+        "failing": plan_of(written(folder, bounds={"pods": 1})).first,
+        "endless": plan_of(written(folder, duration="4000h")).first,
+    }
+
+
 @pytest.fixture
-def runs(tmp_path, out):
+def runs(inputs, out, monkeypatch):
     """Return a function that gives runs of a kind: short, endless or failing."""
-    short = plan_of(written(tmp_path), duration=MINUTE).first
-    failing = plan_of(written(tmp_path, bounds={"pods": 1})).first
-    inputs = {"short": short, "failing": failing, "endless": plan_of(written(tmp_path, duration="4000h")).first}
+    fork_workers(monkeypatch)
 
     def of_kind(kind, count=1, name=None):
         cells = [Cell(seed, name or kind, seed) for seed in range(count)]
@@ -67,6 +76,7 @@ def growing(tmp_path, monkeypatch):
     def decided_after_three(plan, *arguments, **options):
         return replace(report_of(plan, *arguments, **options), needs_more_seeds=len(plan.seeds) < 3)
 
+    fork_workers(monkeypatch)
     monkeypatch.setattr(comparing, "report_of", decided_after_three)
     return plan_of(written(tmp_path, candidates=TWO), seeds=1, most_seeds=8, duration=MINUTE)
 
@@ -75,11 +85,10 @@ def test_any_number_of_jobs_leaves_the_same_files_even_over_an_earlier_question(
     earlier = plan_of(written(tmp_path, candidates=TWO), seeds=4, duration=2 * MINUTE)
     moved, move = [], run_queue.copied
     monkeypatch.setattr(run_queue, "copied", lambda *arguments: moved.append(arguments[1]) or move(*arguments))
-    for jobs in ("1", "2", "8"):
-        compare(earlier, str(tmp_path.with_name(tmp_path.name + jobs)), InProcess())
+    compare(earlier, str(tmp_path / "earlier"), InProcess())
     plan, stored = growing(tmp_path, monkeypatch), []
     for jobs in ("1", "2", "8"):
-        root = tmp_path.with_name(tmp_path.name + jobs)
+        root = shutil.copytree(tmp_path / "earlier", tmp_path.with_name(tmp_path.name + jobs))
         moved.clear()
         assert compare(plan, str(root), LocalExecutor(int(jobs))).seeds == (0, 1, 2)
         assert bool(moved) == (jobs != "1")
@@ -191,7 +200,7 @@ def test_the_folders_of_a_killed_command_go_before_the_first_run(runs, out):
 class Killing(Heard):
     def progress(self, cell, share):
         for child in active_children():
-            os.kill(child.pid, signal.SIGKILL)
+            child.kill()
 
 
 def test_the_next_comparison_continues_after_a_stop_and_after_killed_workers(tmp_path, monkeypatch):
