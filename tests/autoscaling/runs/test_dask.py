@@ -38,6 +38,14 @@ def cluster(tmp_path_factory: pytest.TempPathFactory) -> Iterator[DaskCluster]:
     found.close()
 
 
+@pytest.fixture(scope="module")
+def lasting_cluster(tmp_path_factory: pytest.TempPathFactory) -> Iterator[DaskCluster]:
+    """Start one cluster for the tests that kill no worker."""
+    found = DaskCluster(tmp_path_factory.mktemp("lasting"), workers=2)
+    yield found
+    found.close()
+
+
 class Killer(Heard):
     """Kills workers when the first run is finished."""
 
@@ -52,10 +60,10 @@ class Killer(Heard):
 
 
 @pytest.mark.slow
-def test_a_cluster_gives_the_same_bytes_as_this_machine(cluster: DaskCluster, tmp_path: Path) -> None:
+def test_a_cluster_gives_the_same_bytes_as_this_machine(lasting_cluster: DaskCluster, tmp_path: Path) -> None:
     """Results come back as files; the workers need no folder of ours."""
     plan = plan_of(written(tmp_path, seeds=1))
-    compare(plan, str(tmp_path / "dask"), DaskExecutor(cluster.dask_address))
+    compare(plan, str(tmp_path / "dask"), DaskExecutor(lasting_cluster.dask_address))
     compare(plan, str(tmp_path / "here"), LocalExecutor(1))
     assert contents(tmp_path / "dask") == contents(tmp_path / "here")
 
@@ -114,13 +122,18 @@ def test_a_result_that_dies_with_its_worker_is_not_waited_for(
 
 
 @pytest.mark.slow
-def test_runs_end_soon_when_they_are_no_longer_wanted(cluster: DaskCluster, tmp_path: Path) -> None:
+def test_runs_end_soon_when_they_are_no_longer_wanted(lasting_cluster: DaskCluster, tmp_path: Path) -> None:
     """A second comparison finds the workers free, although the first one's runs would have taken for ever."""
     endless = plan_of(write(tmp_path, _long(duration="4000h"), "endless.yaml"))
-    asked = iter([False] * 15)
-    report = compare(endless, str(tmp_path / "endless"), DaskExecutor(cluster.address), stop=lambda: next(asked, True))
+    executor = DaskExecutor(lasting_cluster.address)
+    with import_module("distributed").Client(lasting_cluster.address, set_as_default=False) as client:
+
+        def are_both_simulating() -> bool:
+            return sum("run_cell" in str(stack) for stack in client.call_stack().values()) == 2
+
+        report = compare(endless, str(tmp_path / "endless"), executor, stop=are_both_simulating)
     assert not any(run.is_complete for each in report.candidates for run in each.runs)
-    report = compare(plan_of(written(tmp_path, seeds=1)), str(tmp_path / "out"), DaskExecutor(cluster.address))
+    report = compare(plan_of(written(tmp_path, seeds=1)), str(tmp_path / "out"), executor)
     assert report.is_complete
 
 
