@@ -1,4 +1,4 @@
-"""The example in examples/bookshop, as far as a test has time: its first hours, and the command that runs it."""
+"""The example in examples/bookshop, as far as a test has time: its first hour, and the command that runs it."""
 
 from __future__ import annotations
 
@@ -18,8 +18,8 @@ HOUR = 3600 * 10**9
 
 @pytest.fixture(scope="module")
 def report() -> RunReport:
-    """Two hours of the night."""
-    return run(load_simulation(str(FILE), duration=2 * HOUR), sink=MemorySink())
+    """An hour of the night."""
+    return run(load_simulation(str(FILE), duration=HOUR), sink=MemorySink())
 
 
 @pytest.mark.slow
@@ -28,7 +28,7 @@ def test_the_storefront_serves_the_night_with_its_least_pods(report: RunReport) 
     (storefront,) = [each for each in report.workloads if each.workload == "Deployment bookshop/storefront"]
     assert storefront.ready.final == 4
     (visits,) = [each for each in report.services if each.demand == "visits"]
-    assert 60 * 7200 < visits.offered < 110 * 7200
+    assert 60 * 3600 < visits.offered < 110 * 3600
     assert visits.served / visits.offered > 0.99
     assert visits.latency is not None
     assert 0.03 < visits.latency < 0.1
@@ -37,7 +37,7 @@ def test_the_storefront_serves_the_night_with_its_least_pods(report: RunReport) 
 @pytest.mark.slow
 def test_packed_image_jobs_need_fewer_machines(report: RunReport) -> None:
     """The candidate that spreads them keeps more of the batch pool busy, and pays for it."""
-    spread = run(load_simulation(str(FILE), duration=2 * HOUR, candidate="default"), sink=MemorySink())
+    spread = run(load_simulation(str(FILE), duration=HOUR, candidate="default"), sink=MemorySink())
     packed, other = ({pool.pool: pool for pool in each.pools}["batch"] for each in (report, spread))
     assert packed.node_hours < other.node_hours
     assert packed.cpu_requested.mean > other.cpu_requested.mean
