@@ -3,6 +3,7 @@
 import ast
 import json
 import os
+import re
 import subprocess
 import sys
 
@@ -28,6 +29,12 @@ def strings_in(path):
     return [value for value in literals if isinstance(value, str)]
 
 
+def mentions(path, words):
+    """Return whether a module's text has one of the words, even in a literal that is split. Parsing takes longer."""
+    text = re.sub(r'"\s+[fr]*"', "", path.read_text(encoding="utf-8"))
+    return any(word in text for word in words)
+
+
 @pytest.mark.slow
 def test_no_other_package_names_a_converted_kind_or_recognizes_a_cloud(repository):
     labels = [*group_labels(), *(traits_of(kind).revision_label for kind in CONVERTED)]
@@ -38,7 +45,7 @@ def test_no_other_package_names_a_converted_kind_or_recognizes_a_cloud(repositor
         f"{path.name}: {text}"
         for package in ("autoscaling", "operator")
         for path in (repository / package).rglob("*.py")
-        if "ecosystem" not in path.parts and path.name not in OF_UPSTREAM
+        if "ecosystem" not in path.parts and path.name not in OF_UPSTREAM and mentions(path, words)
         for text in strings_in(path)
         if text.strip() in words or any(label in text for label in qualified)
     ]
