@@ -2,6 +2,7 @@
 
 import json
 import re
+from functools import cache
 from pathlib import Path
 
 import pytest
@@ -40,6 +41,18 @@ def fitted(folder, shape, edit=lambda objects: objects):
     cluster, history = cluster_named(shape)
     objects = edit(json.loads(json.dumps(cluster.objects)))
     return write_directory(str(folder / "fit"), fit(objects, history, None, Settings(catalog=cluster.catalog)))
+
+
+@pytest.fixture(scope="module")
+def tuned(tmp_path_factory):
+    """Return a function that tunes the cluster of a shape once, and gives its folder and the report."""
+
+    @cache
+    def tune_shape(shape):
+        folder = tmp_path_factory.mktemp("tuned")
+        return folder, quick(folder, fitted(folder, shape))
+
+    return tune_shape
 
 
 def edits(changes):
@@ -240,12 +253,13 @@ def test_a_simulation_with_goals_of_its_own_is_refused(tmp_path):
         quick(tmp_path, document)
 
 
-def test_requests_stay_beside_a_neighbour_that_keeps_using_more_memory_than_it_requests(tmp_path):
+def test_requests_stay_beside_a_neighbour_that_keeps_using_more_memory_than_it_requests(tmp_path, tuned):
     source = fitted(tmp_path, "overcommitted memory")
     report = quick(tmp_path, source, repairs=False)
     assert not report.changes
     assert "cache uses more memory than it requests" in reasons(report.left_out)
-    assert not quick(tmp_path, source).left_out
+    _, repaired = tuned("overcommitted memory")
+    assert not repaired.left_out
 
 
 @pytest.mark.parametrize(
@@ -297,10 +311,10 @@ def test_a_bound_on_downtime_keeps_the_requests_where_a_single_replica_would_be_
 
 
 @pytest.mark.parametrize("shape", [shape.name for shape in (SHAPES if EXHAUSTIVE else SHAPES[5::5])])
-def test_whole_runs_find_no_harm_in_the_advice_and_save_at_least_its_estimate(shape, tmp_path):
-    report = quick(tmp_path, fitted(tmp_path, shape))
+def test_whole_runs_find_no_harm_in_the_advice_and_save_at_least_its_estimate(shape, tmp_path, tuned):
+    folder, report = tuned(shape)
     assert report.status == "tuned"
-    whole = compare(plan_of(str(tmp_path / "out/simulation.yaml"), seeds=2), str(tmp_path / "whole"), Here())
+    whole = compare(plan_of(str(folder / "out/simulation.yaml"), seeds=2), str(tmp_path / "whole"), Here())
     before, after = (candidate.metrics["costPerMonth"].median for candidate in whole.candidates)
     assert [ruling.text for ruling in whole.rulings if ruling.blocks] == []
     if report.saving is not None:
