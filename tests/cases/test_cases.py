@@ -21,6 +21,7 @@ from stowplan_operator.cli import cli
 from support.processes import CLI, environment
 
 CASES = sorted(each.parent for each in Path(__file__).parent.glob("*/*/case.toml"))
+PLAIN_COMMAND = r"stowplan [\w ,./:=-]+"
 
 
 def outcome(done, folder):
@@ -42,12 +43,15 @@ def outcome(done, folder):
 def run(command, folder):
     """A plain command runs in this process, because importing Stowplan again takes longer than most cases do."""
     variables = {"KUBECONFIG": str(folder.parent / "none")}
-    if both := re.fullmatch(r"(stowplan [^;]+) >other.json 2>other.log; echo \$\? >other.code; (.+)", command):
+    if both := re.fullmatch(r"(stowplan [^;]+) >other.json 2>other.log;(?: echo \$\? >other.code;)? (.+)", command):
         other = run(both[1], folder)
         for suffix, text in (("json", other.stdout), ("log", other.stderr), ("code", str(other.returncode))):
             (folder / f"other.{suffix}").write_text(text)
         return run(both[2], folder)
-    if re.fullmatch(r"stowplan [\w ,./-]+", command):
+    if prepared := re.fullmatch(rf"(mkdir .+)(?:;| &&) ({PLAIN_COMMAND})", command):
+        subprocess.run(["bash", "-ec", prepared[1]], cwd=folder, check=True)
+        return run(prepared[2], folder)
+    if re.fullmatch(PLAIN_COMMAND, command):
         with chdir(folder):
             result = CliRunner().invoke(cli, command.split()[1:], env=variables, catch_exceptions=False)
         return subprocess.CompletedProcess(command, result.exit_code, result.stdout, result.stderr)
@@ -67,6 +71,7 @@ def run(command, folder):
 
 
 @pytest.mark.slow
+@pytest.mark.shares_runs
 @pytest.mark.parametrize("source", CASES, ids=lambda each: f"{each.parent.name}/{each.name}")
 def test_a_users_case_gets_the_right_answer(source, tmp_path):
     case = tomllib.loads((source / "case.toml").read_text())
