@@ -1,10 +1,12 @@
 """Whatever commands run in one results directory, no byte of the user's is lost, and nothing else is kept."""
 
 import json
+import multiprocessing
+import os
 import random
 import shutil
-import subprocess
 import sys
+import warnings
 from pathlib import Path
 
 import pytest
@@ -32,23 +34,8 @@ COMMANDS = (
     ("compare", "-q", "-j1", "--no-report", "--results=out", "-f", "own/simulation.yaml"),
     ("tune", "--quick", "-q", "-j1", "--no-report", "--results=out", "-f", "own/simulation.yaml"),
 )
-KILLED_COMMAND = """
-import os, sys
-from stowplan_operator.cli import main
-
-left = int(sys.argv.pop(1))
-
-def die_at_a_write(event, arguments):
-    global left
-    is_write = event in ("os.rename", "os.remove", "os.rmdir") or (event == "open" and arguments[2] & os.O_WRONLY)
-    if is_write and "out" in str(arguments[0]).split(os.sep):
-        left -= 1
-        if not left:
-            os._exit(137)
-
-sys.addaudithook(die_at_a_write)
-main()
-"""
+MOST_WRITES = 200
+"""The longest command writes about this often, including the writes of its runs."""
 
 
 def write_cluster(name, cpu):
@@ -84,11 +71,32 @@ def holders(marker):
     return [path for path in OUT.rglob("*") if path.is_file() and marker in path.read_bytes()]
 
 
+def die_at_write(left, command):
+    """Run a command, and end the process without any cleanup before its write of this number."""
+
+    def count_write(event, arguments):
+        nonlocal left
+        is_write = event in ("os.rename", "os.remove", "os.rmdir") or (event == "open" and arguments[2] & os.O_WRONLY)
+        if is_write and "out" in Path(str(arguments[0])).parts:
+            left -= 1
+            if not left:
+                os._exit(137)
+
+    sys.addaudithook(count_write)
+    invoke(*command)
+
+
 def run(command, chance):
-    if chance.random() < 0.35:
-        killed = [sys.executable, "-c", KILLED_COMMAND, str(chance.randint(1, 120)), *command]
-        done = subprocess.run(killed, capture_output=True, text=True, check=False)
-        assert done.returncode in (0, 137), done.stderr
+    if chance.random() < 0.6:
+        # A fork has Stowplan imported already, which takes longer than these commands do.
+        killed = multiprocessing.get_context("fork").Process(
+            target=die_at_write, args=(chance.randint(1, MOST_WRITES), command)
+        )
+        # Python warns of pytest's other threads. The fork uses none of their locks.
+        with warnings.catch_warnings(action="ignore", category=DeprecationWarning):
+            killed.start()
+        killed.join()
+        assert killed.exitcode in (0, 137)
     else:
         invoke(*command)
 
