@@ -7,17 +7,18 @@ import json
 import shutil
 import subprocess
 import sys
+from contextlib import chdir
 
 import pytest
 import yaml
+from click.testing import CliRunner
 
+from stowplan_operator.cli import cli
 from support.http_extender import serving
 
 FUNCTION = ("--extender", "extender.py:simulate")
 PLACE = ("simulate", "cluster.yaml", "-c", "scheduler.yaml")
 RUN = ("simulate", "-f", "simulation.yaml")
-
-pytestmark = pytest.mark.slow
 
 
 @pytest.fixture
@@ -26,6 +27,13 @@ def example(repository, tmp_path):
 
 
 def stowplan(folder, *arguments):
+    with chdir(folder):
+        result = CliRunner().invoke(cli, arguments, prog_name="stowplan", catch_exceptions=False)
+    return subprocess.CompletedProcess(arguments, result.exit_code, result.stdout, result.stderr)
+
+
+def in_new_process(folder, *arguments):
+    """Run a command that needs a process of its own, which keeps its connections and warns only once."""
     command = [sys.executable, "-m", "stowplan_operator", *arguments]
     return subprocess.run(command, cwd=folder, capture_output=True, text=True, check=False)
 
@@ -34,8 +42,8 @@ def edit(path, old, new):
     path.write_text(path.read_text().replace(old, new))
 
 
-def attempts(folder, *options):
-    done = stowplan(folder, *RUN, "--results", "out", *options)
+def attempts(folder, *options, run=stowplan):
+    done = run(folder, *RUN, "--results", "out", *options)
     assert done.returncode == 0, done.stderr
     with (folder / "out/attempts.csv").open() as file:
         return list(csv.DictReader(file)), done.stderr
@@ -43,12 +51,19 @@ def attempts(folder, *options):
 
 @pytest.mark.parametrize("command", [PLACE, RUN])
 def test_no_extender_is_called_unless_the_user_allows_it(example, command):
-    done = stowplan(example, *command)
-    assert done.returncode == 2
-    assert "extenders[0]: http://127.0.0.1:8888 is not called unless you allow it" in done.stderr
-    done = stowplan(example, *command, "--call-extenders")
-    assert done.returncode == 2
-    assert "urlPrefix: the URL must begin with https://" in done.stderr
+    paths = []
+
+    def reply(path, body):
+        paths.append(path)
+        return 500, b""
+
+    with serving(reply) as url:
+        edit(example / "scheduler.yaml", "http://127.0.0.1:8888", url)
+        unasked = stowplan(example, *command)
+        insecure = stowplan(example, *command, "--call-extenders")
+    assert (unasked.returncode, insecure.returncode, paths) == (2, 2, [])
+    assert f"extenders[0]: {url} is not called unless you allow it" in unasked.stderr
+    assert "urlPrefix: the URL must begin with https://" in insecure.stderr
 
 
 def test_a_function_places_pods_on_cards(example):
@@ -74,9 +89,10 @@ def test_a_call_that_is_longer_than_its_timeout_fails(example):
     assert {row["message"] for row in rows} == {'Post "http://127.0.0.1:8888/filter": the request timed out'}
 
 
+@pytest.mark.slow
 def test_a_function_that_raises_fails_its_calls_and_is_reported_once(example):
     (example / "broken.py").write_text("def answer(request):\n    return 1 / 0\n")
-    rows, stderr = attempts(example, "--extender", "http://127.0.0.1:8888/=broken.py:answer")
+    rows, stderr = attempts(example, "--extender", "http://127.0.0.1:8888/=broken.py:answer", run=in_new_process)
     assert rows[0]["message"].endswith("ZeroDivisionError: division by zero")
     assert stderr.count("answer raised ZeroDivisionError") == 1
 
@@ -91,6 +107,7 @@ def test_a_function_that_is_not_there_is_one_error(example, value, message):
     assert message in done.stderr
 
 
+@pytest.mark.slow
 def test_a_real_extender_is_asked_but_never_told_to_bind(example):
     paths = []
 
@@ -101,11 +118,12 @@ def test_a_real_extender_is_asked_but_never_told_to_bind(example):
     with serving(reply) as url:
         edit(example / "scheduler.yaml", "http://127.0.0.1:8888", url)
         allowed = ("--allow-url-network=127.0.0.1", "--allow-url-http", f"--allow-url-port={url.rpartition(':')[2]}")
-        rows, stderr = attempts(example, "--call-extenders", *allowed)
+        rows, stderr = attempts(example, "--call-extenders", *allowed, run=in_new_process)
     assert ([row["node"] for row in rows], paths) == (["cpu-1"] * 7, ["/filter"] * 7)
     assert "Traceback" not in stderr
 
 
+@pytest.mark.slow
 @pytest.mark.processes
 def test_a_comparison_runs_the_function_in_its_processes_with_fresh_memory(example):
     simulation = yaml.safe_load((example / "simulation.yaml").read_text())
