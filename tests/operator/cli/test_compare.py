@@ -9,7 +9,7 @@ import signal
 import subprocess
 import sys
 from collections.abc import Iterator
-from contextlib import chdir
+from contextlib import chdir, contextmanager
 from io import StringIO
 from pathlib import Path
 from shutil import copytree
@@ -260,12 +260,13 @@ def test_a_simulation_without_candidates_is_refused(tmp_path: Path) -> None:
 
 
 @pytest.mark.slow
+@pytest.mark.processes
 def test_runs_that_fail_are_named_and_the_others_kept_and_shown(tmp_path: Path) -> None:
     """Exit code 1, and no verdict about who has no results."""
     candidates = [{"name": "today"}, {"name": "tight", "spec": {"bounds": {"pods": 1}}}]
     path = written(tmp_path, candidates=candidates, seeds=1)
-    result = run_program("-f", path, "--results", "out", "--no-report", "-q", cwd=tmp_path)
-    assert result.returncode == 1
+    result = invoke("-f", path, "--results", str(tmp_path / "out"), "--no-report", "-q", "-j1")
+    assert result.exit_code == 1
     assert result.stderr == "stowplan: error: tight (seed 0): spec.bounds.pods: more than 1 pods exist\n"
     assert (tmp_path / "out" / "runs" / "today" / "seed-0" / "measures.json").exists()
     lines = result.stdout.splitlines()
@@ -276,11 +277,6 @@ def test_runs_that_fail_are_named_and_the_others_kept_and_shown(tmp_path: Path) 
 # ---- signals ---------------------------------------------------------------------------------------------------------
 
 PROGRAM = [sys.executable, "-c", "from stowplan_operator.cli import main; main()", "compare"]
-
-
-def run_program(*arguments: str, cwd: Path) -> subprocess.CompletedProcess[str]:
-    """The command in a process of its own."""
-    return subprocess.run([*PROGRAM, *arguments], cwd=cwd, capture_output=True, text=True, timeout=120, check=False)
 
 
 def children_of(pid: int) -> list[int]:
@@ -296,21 +292,42 @@ def children_of(pid: int) -> list[int]:
     return found
 
 
-@pytest.fixture
-def running(tmp_path: Path) -> Iterator[subprocess.Popen[str]]:
-    """A comparison whose two runs have begun and would take for ever."""
+@contextmanager
+def endless_comparison(folder: Path) -> Iterator[subprocess.Popen[str]]:
+    """Yield a comparison whose two runs have begun and would take for ever."""
     candidates = [{"name": "today"}, {"name": "more", "spec": {"settle": "1m"}}]
-    path = write(tmp_path, endless(hours=2000, candidates=candidates, seeds=1))
+    path = write(folder, endless(hours=2000, candidates=candidates, seeds=1))
     command = [*PROGRAM, "-f", path, "--results", "out", "--no-report", "--jobs", "2"]
     process = subprocess.Popen(
-        command, cwd=tmp_path, stdout=subprocess.PIPE, stderr=subprocess.PIPE, text=True, start_new_session=True
+        command, cwd=folder, stdout=subprocess.PIPE, stderr=subprocess.PIPE, text=True, start_new_session=True
     )
-    began = monotonic()
-    while len(list(tmp_path.glob("out/runs/*/seed-0/summary.json"))) < 2 and monotonic() - began < 60:
-        sleep(0.1)
-    yield process
-    process.kill()
-    process.communicate()
+    try:
+        began = monotonic()
+        while len(list(folder.glob("out/runs/*/seed-0/summary.json"))) < 2 and monotonic() - began < 60:
+            sleep(0.1)
+        yield process
+    finally:
+        process.kill()
+        process.communicate()
+
+
+@pytest.fixture
+def running(tmp_path: Path) -> Iterator[subprocess.Popen[str]]:
+    """An endless comparison."""
+    with endless_comparison(tmp_path) as process:
+        yield process
+
+
+@pytest.fixture(scope="module")
+def orphaned(tmp_path_factory: pytest.TempPathFactory) -> Iterator[tuple[list[int], list[str]]]:
+    """The children of a comparison that was killed, and the status that each of its workers had before that."""
+    with endless_comparison(tmp_path_factory.mktemp("orphaned")) as process:
+        children = children_of(process.pid)
+        workers = [pid for pid in children if b"spawn_main" in Path(f"/proc/{pid}/cmdline").read_bytes()]
+        statuses = [Path(f"/proc/{pid}/status").read_text() for pid in workers]
+        process.kill()
+        process.wait()
+        yield children, statuses
 
 
 @pytest.mark.slow
@@ -328,12 +345,12 @@ def test_a_signal_ends_it_and_the_message_says_how_to_go_on(
 
 
 @pytest.mark.slow
-def test_no_worker_ever_sees_a_signal_of_the_terminal(running: subprocess.Popen[str]) -> None:
+def test_no_worker_ever_sees_a_signal_of_the_terminal(orphaned: tuple[list[int], list[str]]) -> None:
     """They are blocked from the first moment on, when a worker has imported nothing yet and could not ignore them."""
-    workers = [pid for pid in children_of(running.pid) if b"spawn_main" in Path(f"/proc/{pid}/cmdline").read_bytes()]
-    assert len(workers) == 2
-    for pid in workers:
-        status = dict(line.split(":", 1) for line in Path(f"/proc/{pid}/status").read_text().splitlines())
+    _, statuses = orphaned
+    assert len(statuses) == 2
+    for text in statuses:
+        status = dict(line.split(":", 1) for line in text.splitlines())
         blocked = int(status["SigBlk"], 16)
         assert [name.name for name in (signal.SIGINT, signal.SIGTERM) if not blocked >> (name - 1) & 1] == []
 
@@ -364,12 +381,10 @@ def test_a_warning_names_the_file_and_the_candidates_that_it_is_about(tmp_path: 
 
 
 @pytest.mark.slow
-def test_workers_go_when_the_program_is_gone(running: subprocess.Popen[str]) -> None:
+def test_workers_go_when_the_program_is_gone(orphaned: tuple[list[int], list[str]]) -> None:
     """Nobody is left behind who computes for nobody."""
-    workers = children_of(running.pid)
+    workers, _ = orphaned
     assert len(workers) >= 2
-    running.kill()
-    running.wait()
     began = monotonic()
     while any(Path(f"/proc/{pid}").exists() and _is_alive(pid) for pid in workers) and monotonic() - began < 20:
         sleep(0.1)
