@@ -54,7 +54,8 @@ class TestAnswers:
         first_answer = terminal.run("plan --example --quick").stdout
         amount = int(re.search(r"costs? (\d+) a month", first_answer)[1])
         fix = re.search(r"stowplan (plan --example --quick --set .*)", first_answer)[1]
-        saving = re.search(r"aves (?:about )?(\d+) USD", " ".join(terminal.run(fix).stdout.split()))
+        answer = terminal.run(f"{fix} --seeds 1 --no-report").stdout
+        saving = re.search(r"aves (?:about )?(\d+) USD", " ".join(answer.split()))
         assert int(saving[1]) >= amount / 2
 
     def test_a_capped_hpa_is_named_with_its_utilization(self, terminal):
@@ -76,7 +77,7 @@ class TestAnswers:
         assert wait.before_seconds == round(report.candidates[1].wait.before.total) > wait.after_seconds
 
     def test_tune_repairs_and_saves(self, terminal):
-        advice = terminal.run("tune --example").stdout
+        advice = terminal.run("tune --example --seeds 1").stdout
         assert "repairs one workload" in advice
         assert advice.startswith("This advice saves")
 

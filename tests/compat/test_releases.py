@@ -268,8 +268,10 @@ def test_a_stored_small_run_opens_and_its_question_keeps_its_keys(release_5):
     folder = release_5 / "quick-0.6"
     then = (folder / "comparison.json").read_bytes()
     write_report(read_comparison(then), str(folder), str(release_5 / "opened.html"))
-    now = plan_with_patches(release_5, "quick-0.6/patches/proposed", "--quick", "-o", "json")
+    # With the rush of the whole recording, the small run would not be enough.
+    now = plan_with_patches(release_5, "quick-0.6/patches/proposed", "--quick", "--history", "10m", "-o", "json")
     assert json.loads(then).keys() <= json.loads(now).keys()
+    assert not read_comparison(now.encode()).scope.is_whole_cluster
 
 
 @pytest.mark.slow

@@ -33,6 +33,7 @@ def first_screen(folder, replay_over_bill):
 
 
 @pytest.mark.slow
+@pytest.mark.shares_runs
 def test_a_replay_lists_the_real_nodes_and_names_none_that_it_launched(tmp_path, repository):
     text, report = planned(tmp_path, "--snapshot", repository / "examples/bookshop/generated.stowplan", "--details")
     service_nodes = [f"pool-00{number}" for number in range(1, 9)]

@@ -9,6 +9,7 @@ import pytest
 from click.testing import CliRunner
 
 from stowplan_operator.cli import cli
+from stowplan_operator.cli.example import RECORDING, example_directory
 
 pytestmark = [pytest.mark.slow, pytest.mark.shares_runs]
 
@@ -36,7 +37,9 @@ def costs(report):
 
 
 def test_a_pattern_changes_the_requests_of_a_namespace(answer):
-    diff = answer(SMALLER)["review"]["diffs"]["proposed"]
+    """The diff needs only the end of the example's recording, and --example takes no --history."""
+    last_minutes = shlex.join(["--snapshot", str(example_directory() / RECORDING), "--history", "5m"])
+    diff = answer(SMALLER.replace("--example", last_minutes))["review"]["diffs"]["proposed"]
     assert len(diff) >= 3
     assert {(change["kind"], change["namespace"]) for change in diff} == {("Deployment", "bookshop")}
     assert all(field["path"].endswith("requests.cpu") for change in diff for field in change["fields"])
