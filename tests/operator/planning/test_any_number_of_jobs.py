@@ -14,12 +14,15 @@ from support.drill_clusters import Cluster
 from support.experiments import contents
 from support.placebo_trial import PACKING, loose, manifests, write_inputs
 from support.priced_clusters import grouped, plan
+from support.short_plans import write_simulation
 
-pytestmark = [pytest.mark.slow, pytest.mark.processes]
+pytestmark = pytest.mark.processes
+
+NEW_NODES = "nodepool/default:capacityType=spot"
 
 
 def new_nodes(folder):
-    return loose(), ["--set=nodepool/default:capacityType=spot"]
+    return loose(), ["--set", NEW_NODES]
 
 
 def profile(folder):
@@ -33,6 +36,7 @@ def today(folder):
     return cluster, []
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("question", "ran_ahead"),
     [
@@ -59,13 +63,13 @@ def test_the_answer_and_its_files_do_not_depend_on_the_jobs(tmp_path, monkeypatc
 
 
 def test_the_estimate_of_new_nodes_counts_the_control_and_both_lead_ins(tmp_path):
-    cluster, options = new_nodes(tmp_path)
-    plan(tmp_path, cluster, "-q", *options)
-    asked = plan_of(str(tmp_path / "out/simulation.yaml"), seeds=2)
+    loose().write(tmp_path)
+    asked = plan_of(write_simulation(tmp_path, sets=[NEW_NODES]), seeds=2)
     lengths = first_answer._lengths(asked, asked.cells)
     assert [first_answer._queued_length(lengths, jobs) for jobs in (1, 2, 8)] == [10, 6, 2]
 
 
+@pytest.mark.slow
 def test_the_processes_import_nothing_from_the_working_directory(tmp_path, monkeypatch):
     """In the check of a pull request, that directory holds the pull request."""
     (tmp_path / "multiprocessing.py").write_text("open('imported', 'w').close()")

@@ -13,8 +13,9 @@ from stowplan_scheduler.plugins.registry import ENTRY_POINT_GROUP
 from support.commands import invoke
 from support.drill_clusters import Cluster
 from support.placebo_trial import write_inputs
+from support.short_plans import shorten_runs
 
-pytestmark = pytest.mark.slow
+pytestmark = [pytest.mark.slow, pytest.mark.shares_runs]
 
 EXAMPLES = Path(__file__).resolve().parents[3] / "examples"
 PROFILES = {
@@ -39,6 +40,11 @@ def _example_plugin(monkeypatch):
     monkeypatch.syspath_prepend(str(EXAMPLES / "plugins/src"))
     monkeypatch.setattr("stowplan_scheduler.plugins.registry.entry_points", lambda *, group: [entry])
     monkeypatch.setattr(running, "_with_page", lambda outcome, *_: outcome)
+
+
+@pytest.fixture(autouse=True)
+def short_runs(monkeypatch):
+    shorten_runs(monkeypatch, 15)
 
 
 def objects_of(spec):

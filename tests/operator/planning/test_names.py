@@ -58,7 +58,7 @@ def test_odd_names_survive_a_recording_its_simulation_the_patches_and_the_answer
         invoke("snapshot", "day.stowplan", "--snapshot", objects, "--prometheus-url", url, *cluster.window)
     plan = "plan --snapshot day.stowplan --seeds 1 -j1 --results".split()
     by_set = read(invoke(*plan, "set", "--set", "deploy/n/*:cpu=600m", "-o", "yaml").stdout.encode())
-    by_patch = json.loads(invoke(*plan, "patch", "--patch", "set/patches/proposed", "-o", "json").stdout)
+    by_patch = json.loads(invoke(*plan, "patch", "--patch", "set/patches/proposed", "-o", "json", "--no-report").stdout)
     for answer in (by_set, by_patch):
         assert set(answer["coverage"]["change"][0]["workloads"]) == {f"Deployment n/{name}" for name in names}
     assert by_set["candidates"][1]["metrics"] == by_patch["candidates"][1]["metrics"]

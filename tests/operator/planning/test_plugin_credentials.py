@@ -18,6 +18,7 @@ from stowplan_operator.snapshot.writing import SnapshotResult, _active
 from stowplan_scheduler.framework.interface import Inputs, PerNodeScore
 from support.commands import invoke
 from support.drill_clusters import Cluster
+from support.short_plans import shorten_runs, write_simulation
 from support.tuning import usage
 
 pytestmark = pytest.mark.slow
@@ -48,6 +49,7 @@ def scored_with(monkeypatch, tmp_path):
     monkeypatch.setattr("stowplan_scheduler.plugins.registry.entry_points", lambda *, group: [entry])
     monkeypatch.setattr(Grid, "scored_with", [])
     monkeypatch.chdir(tmp_path)
+    shorten_runs(monkeypatch, 5)
     yield Grid.scored_with
     assert "masked" not in str(Grid.scored_with)
 
@@ -82,11 +84,21 @@ def write_cluster(folder, *more, scheduler="grid"):
     write(folder, "cluster.json", {"apiVersion": "v1", "kind": "List", "items": [*cluster.items, *more]})
 
 
-def plan(folder, *arguments):
-    """Return the answer, and the names of the results that hold the credential."""
+def answer_of(*arguments):
     options = ("--snapshot=cluster.json", "--no-prometheus", "--seeds=1", "-j1", "--results=out", "-o", "markdown")
     answer = " ".join(invoke("plan", *options, *arguments).output.split())
     assert SECRET not in answer
+    return answer
+
+
+def ask(*arguments):
+    """Return the answer without writing the report, whose charts take longer than the runs."""
+    return answer_of("--no-report", *arguments)
+
+
+def plan(folder, *arguments):
+    """Return the answer, and the names of the results that hold the credential."""
+    answer = answer_of(*arguments)
     assert (folder / "out/report.html").exists()
     return answer, holders_in(folder / "out")
 
@@ -106,19 +118,19 @@ def test_a_snapshot_masks_it_too(tmp_path):
     data = _active([profile()], SnapshotResult())
     assert SECRET not in str(data)
     write_cluster(tmp_path, snapshot_map(data))
-    assert FROZEN.format("grid") in plan(tmp_path, *MORE_CPU)[0]
+    assert FROZEN.format("grid") in ask(*MORE_CPU)
 
 
 def test_a_plugin_without_a_credential_still_runs_from_a_snapshot(tmp_path, scored_with):
     write_cluster(tmp_path, snapshot_map(_active([profile(args=HARMLESS)], SnapshotResult())))
-    assert "frozen" not in plan(tmp_path, *MORE_CPU)[0]
+    assert "frozen" not in ask(*MORE_CPU)
     assert HARMLESS in scored_with
 
 
 def test_an_older_snapshot_still_runs_with_its_credential(tmp_path, scored_with):
     stored = {**configuration(), "profiles": [spec_of()]}
     write_cluster(tmp_path, snapshot_map({config_maps.SCHEDULER_CONFIGURATION: json.dumps(stored)}))
-    assert "frozen" not in plan(tmp_path, *MORE_CPU)[0]
+    assert "frozen" not in ask(*MORE_CPU)
     assert CREDENTIALS in scored_with
 
 
@@ -138,7 +150,7 @@ def test_a_proposed_profile_runs_as_given_and_no_result_holds_its_credential(tmp
 
 def test_another_process_asks_for_the_file_of_a_masked_profile(tmp_path, monkeypatch):
     write_cluster(tmp_path, scheduler="default-scheduler")
-    plan(tmp_path, "-f", write(tmp_path, "new.json", profile()))
+    write_simulation(tmp_path, files=[write(tmp_path, "new.json", profile())])
     monkeypatch.setattr(credentials, "_given", {})
     error = invoke("compare", "-f", "out/simulation.yaml", "--results=again", code=2).stderr
     assert "the profile grid cannot run, since results do not hold its credentials: plan its file again" in error
@@ -147,25 +159,25 @@ def test_another_process_asks_for_the_file_of_a_masked_profile(tmp_path, monkeyp
 def test_a_run_with_another_masked_setting_is_not_reused(tmp_path, scored_with):
     write_cluster(tmp_path, scheduler="default-scheduler")
     for key in ("rack", "row"):
-        plan(tmp_path, "-f", write(tmp_path, "new.json", profile(args={"rackKey": key})))
+        ask("-f", write(tmp_path, "new.json", profile(args={"rackKey": key})))
     assert scored_with[-1] == {"rackKey": "row"}
 
 
 def test_the_simulation_of_an_earlier_release_is_masked_as_it_moves_aside(tmp_path):
     write_cluster(tmp_path, scheduler="default-scheduler")
-    plan(tmp_path, "-f", write(tmp_path, "new.json", profile(args={"apiToken": "web"})))
+    write_simulation(tmp_path, files=[write(tmp_path, "new.json", profile(args={"apiToken": "web"}))])
     masked = (simulation := tmp_path / "out/simulation.yaml").read_text() + "# mine\n"
     simulation.write_text(masked.replace("(masked)", "web"))
-    plan(tmp_path, *MORE_CPU)
+    ask(*MORE_CPU)
     assert (tmp_path / "out/kept/1/simulation.yaml").read_text() == masked.replace("(masked)", '"(masked)"')
 
 
 def test_the_args_of_a_simulation_that_moves_aside_do_not_replace_the_proposed_ones(tmp_path, scored_with):
     write_cluster(tmp_path, scheduler="default-scheduler")
-    plan(tmp_path, "-f", write(tmp_path, "new.json", profile(args={"rackKey": "rack"})))
+    write_simulation(tmp_path, files=[write(tmp_path, "new.json", profile(args={"rackKey": "rack"}))])
     simulation = tmp_path / "out/simulation.yaml"
     simulation.write_text(simulation.read_text().replace("(masked)", "rack"))
-    plan(tmp_path, "-f", write(tmp_path, "new.json", profile(args={"rackKey": "row"})))
+    ask("-f", write(tmp_path, "new.json", profile(args={"rackKey": "row"})))
     assert scored_with[-1] == {"rackKey": "row"}
 
 
@@ -199,12 +211,13 @@ def test_the_results_of_a_simulation_file_hold_no_credential_of_its_profiles(tmp
 def test_a_gate_passes_after_the_operator_has_restarted_in_its_run(tmp_path, monkeypatch, scored_with):
     write_cluster(tmp_path, scheduler="default-scheduler")
     sources = live.live_sources
+    monkeypatch.setattr(running, "_with_page", lambda outcome, *_: outcome)
     monkeypatch.setattr(live, "load_connection", lambda *_: None)
     monkeypatch.setattr(live, "live_sources", lambda *given: replace(sources(*given), snapshot="cluster.json"))
     trial = Trial(
         current=None, proposed=spec_of(), require="NoWorse", max_backtest_error_percent=25, allow_without_backtest=True
     )
-    request = Request(name="x", spec={"duration": "30m", "seeds": 1}, seconds=3600, memory=0, live=Live(), trial=trial)
+    request = Request(name="x", spec={"duration": "5m", "seeds": 1}, seconds=3600, memory=0, live=Live(), trial=trial)
     with monkeypatch.context() as killed:
         killed.setattr(runner, "run_cell", lambda *_, **__: sys.exit())
         with pytest.raises(SystemExit):
@@ -240,18 +253,18 @@ def test_a_change_of_a_masked_profile_is_not_evaluated(tmp_path, document, sched
 def test_a_change_of_a_masked_text_passes_only_if_that_is_a_credential(tmp_path, base, key, old, new, verdict):
     write_cluster(tmp_path, profile(args={key: old}))
     write(tmp_path, "old.json", profile(args={key: old}))
-    assert verdict in plan(tmp_path, *base, "-f", write(tmp_path, "new.json", profile(args={key: new})))[0]
+    assert verdict in ask(*base, "-f", write(tmp_path, "new.json", profile(args={key: new})))
 
 
 def test_applying_the_same_profile_again_is_no_change(tmp_path):
     write_cluster(tmp_path, profile())
-    assert "No harm found" in plan(tmp_path, "-f", write(tmp_path, "same.json", profile()))[0]
+    assert "No harm found" in ask("-f", write(tmp_path, "same.json", profile()))
 
 
 def test_applying_the_same_configuration_of_kube_scheduler_again_is_no_change(tmp_path):
     write_cluster(tmp_path, scheduler="default-scheduler")
     same = write(tmp_path, "same.json", configuration())
-    assert "No harm found" in plan(tmp_path, "--scheduler-config", same, "-f", same)[0]
+    assert "No harm found" in ask("--scheduler-config", same, "-f", same)
 
 
 @pytest.mark.parametrize("change", [("-f", "moved.json"), ("-f", "same.json", "--scheduler-for", "shop/web")])
@@ -266,7 +279,7 @@ def test_a_move_to_a_masked_profile_is_not_evaluated(tmp_path, change):
         "moved.json",
         {"apiVersion": "apps/v1", "kind": "Deployment", "metadata": metadata, "spec": moved["spec"]},
     )
-    answer, _ = plan(tmp_path, *change)
+    answer = ask(*change)
     assert "Not evaluated" in answer
     assert "let the plugin read its credential from a file" in answer
 
@@ -301,7 +314,7 @@ def test_both_sides_of_a_gate_run_as_given_and_its_outcome_holds_no_credential(t
         max_backtest_error_percent=25,
         allow_without_backtest=True,
     )
-    spec = {"duration": "30m", "seeds": 1}
+    spec = {"duration": "5m", "seeds": 1}
     request = Request(name="x", spec=spec, seconds=0, memory=0, live=Live(profiles=[spec_of()]), trial=trial)
     outcome = running.run_request(request, tmp_path / "gate")
     assert outcome.verdict == "Passed"

@@ -5,6 +5,7 @@ import random
 
 import pytest
 
+from stowplan_autoscaling.judge.aggregation.reviewing import checks_of
 from stowplan_autoscaling.runs.executors.runner import InProcess
 from stowplan_operator.planning import Inputs, Proposal
 from stowplan_operator.planning.driver import answered
@@ -18,6 +19,7 @@ from support.placebo_trial import PACKING, loose, manifests, write_inputs
 from support.priced_clusters import EKS, candidates, grouped, plan
 from support.prometheus import serving
 from support.recorded_cluster import NAMESPACE, Life, RecordedCluster
+from support.short_plans import load_plan, shorten_runs
 from support.sweeps import sampled
 
 GATE = "--fail-on=harm,not-evaluated"
@@ -27,6 +29,11 @@ NOWHERE = {"nodeSelectorTerms": [{"matchExpressions": [{"key": "absent", "operat
 NO_NODE = with_args("NodeAffinity", addedAffinity={"requiredDuringSchedulingIgnoredDuringExecution": NOWHERE})
 POINTED = "are given schedulerName: pack"
 EXTENDER = {"urlPrefix": "http://extender.invalid", "filterVerb": "filter"}
+
+
+@pytest.fixture(autouse=True)
+def short_runs(monkeypatch):
+    shorten_runs(monkeypatch, 15)
 
 
 def ask(folder, cluster, objects, *options, code=0):
@@ -227,7 +234,6 @@ def test_two_schedulers_on_the_nodes_of_pods_without_a_retry_are_a_caution(tmp_p
     assert len(candidates(tmp_path)) == 2
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("is_shared_today", [False, True])
 def test_only_new_exposure_to_a_running_second_scheduler_counts(tmp_path, is_shared_today):
     cluster = with_cron_jobs(**({"schedulerName": "pack"} if is_shared_today else {}))
@@ -237,8 +243,8 @@ def test_only_new_exposure_to_a_running_second_scheduler_counts(tmp_path, is_sha
     )
     cluster.running(workload("Deployment", "pack", 1, volumes=[{"name": "config", "configMap": {"name": "pack"}}]))
     edits = ["cronjob/shop/sync:spec.jobTemplate.spec.template.spec.schedulerName=pack", "hpa/shop/web:max=5"]
-    text = plan(tmp_path, cluster, "-q", "--set", edits[is_shared_today])
-    assert ("overbook" in text) != is_shared_today
+    checked = checks_of(load_plan(tmp_path, cluster, sets=[edits[is_shared_today]]), "proposed")
+    assert any("overbook" in effect.title for effect in checked.side_effects) != is_shared_today
 
 
 @pytest.mark.slow
