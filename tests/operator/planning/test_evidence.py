@@ -12,6 +12,7 @@ from support.commands import invoke
 from support.drill_clusters import Cluster
 from support.eks_dump import autoscaler, stored, template
 from support.priced_clusters import plan
+from support.short_plans import coarsen_runs
 from support.sweeps import sampled
 from support.syncs import bound_claim, commit, in_git, manifest, reading, webhooks
 from support.weeks import MIB, TwoWeeks, on_days, on_weekdays
@@ -28,6 +29,11 @@ def no_cluster(tmp_path, monkeypatch):
     monkeypatch.delenv("KUBECONFIG", raising=False)
     monkeypatch.delenv("KUBERNETES_SERVICE_HOST", raising=False)
     monkeypatch.setenv("HOME", str(tmp_path))
+
+
+@pytest.fixture
+def coarse_runs(monkeypatch):
+    coarsen_runs(monkeypatch)
 
 
 def autoscaled():
@@ -62,6 +68,8 @@ def test_a_quota_is_no_cut_if_it_holds_each_maximum_with_its_surge(tmp_path, cor
 
 
 @pytest.mark.slow
+@pytest.mark.shares_runs
+@pytest.mark.usefixtures("coarse_runs")
 def test_a_blocked_cut_keeps_its_side_effects_and_its_step_accepts_the_days_that_were_read(tmp_path):
     weeks, cut = TwoWeeks(days=3).app("web", 0.2, pods=3), "--set=deploy/web:replicas=1"
     blocked = of_recording(tmp_path, weeks, cut, GATE, code=3)
@@ -71,6 +79,7 @@ def test_a_blocked_cut_keeps_its_side_effects_and_its_step_accepts_the_days_that
 
 
 @pytest.mark.slow
+@pytest.mark.usefixtures("coarse_runs")
 def test_fewer_accepted_days_still_replay_their_single_peak(tmp_path):
     weeks = TwoWeeks(days=3).app("web", 0.2, memory=on_days([11], 900 * MIB, 100 * MIB), limits={"memory": "2Gi"})
     answer = of_recording(tmp_path, weeks, "--set=deploy/web:memoryLimit=512Mi", GATE, "--min-history=72h", code=3)
@@ -235,7 +244,9 @@ def drawn_commit(rng, objects):
 
 @pytest.mark.slow
 @pytest.mark.every_case
+@pytest.mark.shares_runs
 @pytest.mark.parametrize("seed", range(sampled(12)))
+@pytest.mark.usefixtures("coarse_runs")
 def test_taking_evidence_away_never_turns_a_failure_into_a_pass(tmp_path, seed):
     rng = random.Random(seed)
     cpu, memory = on_weekdays(rng.choice([1.5, 3.0]), 0.2), on_weekdays(rng.choice([300, 900]) * MIB, 100 * MIB)

@@ -17,6 +17,7 @@ from stowplan_operator.snapshot.listing import Lister
 from support.kubeconfigs import write_kubeconfig
 from support.prometheus import serving
 from support.recorded_cluster import NAMESPACE, Life, RecordedCluster, container, hpa
+from support.short_plans import coarsen_runs
 from support.sweeps import EXHAUSTIVE
 from support.weeks import DAY, MIB, MONDAY, on_days
 
@@ -51,6 +52,7 @@ class Servers:
             return response
 
         with pytest.MonkeyPatch.context() as patch:
+            coarsen_runs(patch)
             patch.setattr(_Adapter, "send", send)
             patch.setattr(Lister, "_request", lambda _, target: self._listed(urlsplit(target), forbidden))
             command = "plan --quick -q -j1 --seeds=1 --no-report --fail-on=harm,not-evaluated".split()

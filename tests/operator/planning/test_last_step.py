@@ -13,6 +13,7 @@ from support.commands import invoke
 from support.drill_clusters import Cluster
 from support.eks_dump import stored
 from support.priced_clusters import plan
+from support.short_plans import coarsen_runs
 from support.weeks import TwoWeeks, on_days
 
 GATE = "--fail-on=harm,not-evaluated"
@@ -79,8 +80,9 @@ def test_a_cut_to_one_replica_that_moves_once_is_a_caution(tmp_path):
 
 
 @pytest.mark.slow
-def test_a_neighbour_that_waits_longer_at_its_peak_for_an_unseen_pool_is_not_evaluated(tmp_path):
-    weeks = TwoWeeks(1).app("web", on_days(range(15), 2.5, 0.4), scaler={}).app("api", 0.2)
+def test_a_neighbour_that_waits_longer_at_its_peak_for_an_unseen_pool_is_not_evaluated(tmp_path, monkeypatch):
+    coarsen_runs(monkeypatch)
+    weeks = TwoWeeks(1).app("web", on_days(range(15), 2.5, 0.4, hours=(10, 11)), scaler={}).app("api", 0.2)
     (node,) = (value for value in weeks.cluster.objects if value["kind"] == "Node")
     node["metadata"]["labels"]["karpenter.sh/nodepool"] = "main"
     options = "--snapshot", weeks.write(tmp_path / "a.stowplan"), "--results", tmp_path / "out", "--no-report", "-j1"

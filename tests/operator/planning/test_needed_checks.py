@@ -25,6 +25,7 @@ from stowplan_operator.prometheus import PrometheusError
 from support.drill_clusters import Cluster
 from support.eks_dump import stored, workload
 from support.priced_clusters import grouped, invoke, plan
+from support.short_plans import coarsen_runs
 from support.weeks import MIB, TwoWeeks, on_days
 
 GATE = "--fail-on=harm,not-evaluated"
@@ -33,6 +34,11 @@ BEYOND_VIEW = (
     "persistentvolumes,priorityclasses.scheduling.k8s.io,storageclasses.storage.k8s.io,runtimeclasses.node.k8s.io,"
     "mutatingwebhookconfigurations.admissionregistration.k8s.io,nodepools.karpenter.sh"
 )
+
+
+@pytest.fixture
+def coarse_runs(monkeypatch):
+    coarsen_runs(monkeypatch)
 
 
 def checks(folder):
@@ -81,6 +87,8 @@ def test_a_forbidden_kind_blocks_the_changes_whose_checks_read_it(tmp_path, forb
 
 
 @pytest.mark.slow
+@pytest.mark.shares_runs
+@pytest.mark.usefixtures("coarse_runs")
 def test_a_memory_peak_of_another_day_leaves_the_check_of_the_peak_open(tmp_path):
     weeks = TwoWeeks().app("web", 0.2, memory=on_days([3, 10], 1000 * MIB, 100 * MIB), limits={"memory": "8Gi"})
     options = "--snapshot", weeks.write(tmp_path / "day.stowplan"), "--results", tmp_path / "out", "--no-report"
@@ -90,6 +98,8 @@ def test_a_memory_peak_of_another_day_leaves_the_check_of_the_peak_open(tmp_path
 
 @pytest.mark.slow
 @pytest.mark.parametrize(("keeps_app", "code"), [(True, 0), (False, 3)])
+@pytest.mark.shares_runs
+@pytest.mark.usefixtures("coarse_runs")
 def test_the_limit_of_a_new_container_is_a_cut_only_if_it_replaces_another(tmp_path, keeps_app, code):
     weeks = TwoWeeks(days=3).app("web", 0.2, pods=3)
     web = next(value for value in weeks.cluster.objects if value["kind"] == "Deployment")
@@ -102,6 +112,8 @@ def test_the_limit_of_a_new_container_is_a_cut_only_if_it_replaces_another(tmp_p
 
 
 @pytest.mark.slow
+@pytest.mark.shares_runs
+@pytest.mark.usefixtures("coarse_runs")
 def test_a_container_that_becomes_a_native_sidecar_with_a_limit_is_cut(tmp_path):
     weeks = TwoWeeks(days=3).app("web", 0.2, pods=3)
     web = next(value for value in weeks.cluster.objects if value["kind"] == "Deployment")
@@ -217,6 +229,8 @@ def test_usage_is_missing_if_over_a_fifth_of_the_ready_pods_report_none(
 @pytest.mark.slow
 @pytest.mark.every_case
 @pytest.mark.parametrize(("replicas", "is_cut"), [(2, True), (4, False)])
+@pytest.mark.shares_runs
+@pytest.mark.usefixtures("coarse_runs")
 def test_a_short_history_is_not_recorded_as_a_check_of_the_peak(tmp_path, replicas, is_cut):
     recording = TwoWeeks(days=3).app("web", 0.2, pods=3).write(tmp_path / "day.stowplan")
     options = "--snapshot", recording, "--results", tmp_path / "out", "--seeds=1", "--no-report", "-j1", "-ojson"
