@@ -55,11 +55,12 @@ def on_one_line(text):
     return " ".join(text.split())
 
 
+@pytest.mark.shares_runs
 @pytest.mark.parametrize("shape", ["example", "roomy fixed nodes"])
 def test_costs_and_shares_are_those_of_the_replay(shape):
     inputs = EXAMPLE if shape == "example" else recorded(shape)
     (ours,) = plan(inputs, "ours", replays=False).candidates
-    (replayed,) = plan(inputs, "replayed", seeds=1, executor=InProcess()).candidates
+    (replayed,) = plan(inputs, "replayed", seeds=1).candidates
     for name in ("costPerMonth", "requested.cpu", "requested.memory", "used.cpu", "used.memory"):
         assert ours.metrics[name].median == pytest.approx(replayed.metrics[name].median, rel=0.1), name
     costs, true_costs = ({row.name: row.monthly for row in side.allocation.by_workload} for side in (ours, replayed))
@@ -126,6 +127,7 @@ def test_the_example_is_described_without_its_change_and_says_what_a_replay_adds
     assert "Who costs what" in Path("stowplan-plan/report.html").read_text()
 
 
+@pytest.mark.shares_runs
 def test_without_the_option_that_answer_comes_first_on_standard_error():
     result = invoke("plan", "--snapshot", EXAMPLE.snapshot, "--seeds=1", "-j1", "--no-report", "-o", "json")
     assert "This cluster costs" in result.stderr.partition("--no-replay would stop at it")[2]

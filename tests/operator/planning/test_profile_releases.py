@@ -20,7 +20,7 @@ from support.placebo_trial import FORMS, PACKING, PLACEBO, answer_to_placebo, lo
 from support.priced_clusters import NODE, candidates, plan
 from support.sweeps import EXHAUSTIVE
 
-pytestmark = pytest.mark.slow
+pytestmark = [pytest.mark.slow, pytest.mark.shares_runs]
 
 
 def ask(folder, cluster, objects, *options, code=0):

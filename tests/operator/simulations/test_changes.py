@@ -75,6 +75,7 @@ def change_of(options):
 
 
 def assert_same_answer(run, snapshot, options, folder):
+    """Return the outcome of the operator's run."""
     common = ["--no-prometheus", "--seeds=1", "-j1", "-q", "--no-report", "--fail-on=harm,not-evaluated"]
     done = CliRunner().invoke(cli, ["plan", f"--snapshot={snapshot}", *options, *common, f"--results={folder}/plan"])
     # Without a history, `plan` runs a changed CronJob until it is due.
@@ -84,11 +85,12 @@ def assert_same_answer(run, snapshot, options, folder):
     if done.exit_code == 2:
         assert outcome.reason == "Invalid"
         assert outcome.message.rpartition(": ")[2] == done.stderr.strip().rpartition(": ")[2]
-        return
+        return outcome
     assert outcome.message == " ".join(done.stdout.partition("\n\n")[0].split()).replace("->", "→")
     statuses = statuses_of(read_comparison((folder / "plan/comparison.json").read_bytes()))
     expected = "Harm" if "harm" in statuses else "NotEvaluated" if done.exit_code else "NoHarm"
     assert (outcome.summary["outcome"], bool(outcome.summary["failedOn"])) == (expected, done.exit_code == 3)
+    return outcome
 
 
 @pytest.mark.slow
@@ -112,9 +114,8 @@ def test_a_users_patch_gets_the_headline_and_outcome_of_plan(run, tmp_path, monk
 def test_a_gate_and_a_change_give_a_profile_the_headline_of_plan(run, tmp_path):
     write_cluster({key(value): value for value in manifests()}, tmp_path)
     (tmp_path / "pack.json").write_text(json.dumps(PROFILE))
-    assert_same_answer(run, tmp_path / "cluster.json", ["-f", str(tmp_path / "pack.json")], tmp_path)
+    asked = assert_same_answer(run, tmp_path / "cluster.json", ["-f", str(tmp_path / "pack.json")], tmp_path)
     spec = {"duration": "1h", "seeds": 1}
-    asked = run({**spec, "change": {"manifests": json.dumps(PROFILE)}}, tmp_path / "cluster.json")
     trial = Trial(current=None, proposed=PACK, require="NoWorse", max_backtest_error_percent=25)
     assert run({**spec, "settle": "0s"}, tmp_path / "cluster.json", trial).message.startswith(asked.message)
 
