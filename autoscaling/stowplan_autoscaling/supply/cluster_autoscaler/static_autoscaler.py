@@ -129,7 +129,7 @@ class StaticAutoscaler:
         options, state = self.options, self.cluster_state
         if result.decisions or not result.healthy or not state.is_settled or state.backoff.next_change(now) is not None:
             return now
-        if self.scale_down.actuator.drained or self._pending.unschedulable(self.observation):
+        if self.scale_down.actuator.drained or self._may_help_later(result):
             return now
         ends = (
             self.scales_down_from,
@@ -140,6 +140,10 @@ class StaticAutoscaler:
         if options.scale_down_enabled and now >= self.scales_down_from:
             return min(until, self.scale_down.idle_until(now))
         return until
+
+    def _may_help_later(self, result: LoopResult) -> bool:
+        """Return whether a pod waits that this loop has not given up on, such as one that is still too new."""
+        return len(result.scale_up.unhelped) < len(self._pending.unschedulable(self.observation))
 
     def _scale(
         self,
