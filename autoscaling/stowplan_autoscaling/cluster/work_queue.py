@@ -150,8 +150,8 @@ class WorkQueue:
         if self._delayed.push(key, self._kernel.now + delay):
             self._set_timer()
 
-    def _set_timer(self) -> None:
-        """One timer, for the key that is due first."""
+    def _set_timer(self, *, repeats: bool = False) -> None:
+        """One timer, for the key that is due first. While syncs only repeat themselves, it lets other loops rest."""
         if self._taking:
             return
         when, timer = self._delayed.next_at, self._timer
@@ -159,7 +159,7 @@ class WorkQueue:
             if timer.when == when and timer.action is not None:
                 return
             timer.cancel()
-        self._timer = None if when is None else self._kernel.at(when, self._due, periodic=self._periodic)
+        self._timer = None if when is None else self._kernel.at(when, self._due, periodic=self._periodic or repeats)
 
     def _due(self) -> None:
         if self.by_name:
@@ -186,7 +186,7 @@ class WorkQueue:
             elif self.repeats is not None and self.repeats(key):
                 repeating.add(key)
         self._taking = False
-        self._set_timer()
+        self._set_timer(repeats=bool(repeating))
         if self._planned:
             self._work()
 

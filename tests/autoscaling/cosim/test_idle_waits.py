@@ -53,6 +53,17 @@ def test_an_autoscaler_skips_most_of_its_120_rounds_while_a_rollout_hangs_in_a_f
     assert getattr(supply, rest).rounds > 90
 
 
+def test_a_deployment_that_is_synced_again_and_again_after_its_deadline_keeps_no_loop_awake(tmp_path):
+    """The controller does that ten times a second if a complete Deployment is scaled up and a pod stays Pending."""
+    on = Rehearsal(tmp_path, "clusterAutoscaler", skips=True)
+    off = Rehearsal(tmp_path, "clusterAutoscaler", skips=False)
+    on.settle(WEB)
+    off.settle(WEB)
+    assert on.restart(WEB, 2) == off.restart(WEB, 2)
+    assert on.events == off.events
+    assert on.supply.rest.rounds > 170, "of the 240 in two waits"
+
+
 def test_a_pod_that_is_too_new_for_the_cluster_autoscaler_gets_its_node_later(tmp_path):
     delay = {"cluster-autoscaler.kubernetes.io/pod-scale-up-delay": "7m"}
     _, course = compared(tmp_path, "clusterAutoscaler", most_nodes=2, annotations=delay)
