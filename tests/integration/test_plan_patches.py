@@ -3,12 +3,13 @@
 import json
 import shlex
 import subprocess
-from contextlib import suppress
+from contextlib import closing, suppress
 
 import pytest
 import yaml
 
 from integration.control_plane import ControlPlane
+from integration.kube_api import path_of, sure
 from integration.kubectl import Kubectl, KubectlError
 from stowplan_autoscaling.drills import Settings
 from stowplan_autoscaling.edits.setters import set_key
@@ -47,10 +48,22 @@ def definition(value):
 
 
 @pytest.fixture(scope="module")
-def kubectl(rig, tmp_path_factory):
+def plane(rig, tmp_path_factory):
     """A control plane of its own, since other tests must not meet these custom resources."""
-    with ControlPlane(rig, tmp_path_factory.mktemp("patches"), components=()) as plane:
-        yield Kubectl(plane)
+    with ControlPlane(rig, tmp_path_factory.mktemp("patches"), components=()) as made:
+        yield made
+
+
+@pytest.fixture(scope="module")
+def kubectl(plane):
+    return Kubectl(plane)
+
+
+@pytest.fixture
+def api(plane):
+    """A client that sets up and reads the objects of a trial, since each start of kubectl takes a tenth of a second."""
+    with closing(plane.api) as client:
+        yield client
 
 
 @pytest.fixture(scope="module")
@@ -205,35 +218,46 @@ def built(folder, value, undo):
     return yaml.safe_load(done.stdout)
 
 
+def read_object(api, manifest):
+    """Return the stored object as `kubectl get` prints it, without its managed fields."""
+    found = sure(api.read(manifest))
+    del found["metadata"]["managedFields"]
+    return found
+
+
+def replace_object(api, manifest):
+    """Do what `kubectl replace` does, which refuses unknown fields, and return the stored object."""
+    version = read_object(api, manifest)["metadata"]["resourceVersion"]
+    body = manifest | {"metadata": manifest["metadata"] | {"resourceVersion": version}}
+    sure(api.request("PUT", f"{path_of(manifest)}?fieldValidation=Strict", body))
+    return read_object(api, manifest)
+
+
 WITH_DEFAULTS = undo_trials.Trial("deploy/api", undo_trials.DEFAULTED, undo_trials.Put("spec.minReadySeconds", 5))
 
 
 @pytest.mark.parametrize("trial", [WITH_DEFAULTS, *map(undo_trials.drawn, range(sampled(72)))])
-def test_a_later_edit_survives_the_undo_with_the_real_programs(kubectl, live, tmp_path, trial):
+def test_a_later_edit_survives_the_undo_with_the_real_programs(kubectl, api, live, tmp_path, trial):
     manifest = trial.manifest("default")
-    name = f"{manifest['kind'].lower()}/{manifest['metadata']['name']}"
-
-    def served(value):
-        return json.loads(kubectl("replace", "-f", "-", "-o", "json", stdin=json.dumps(value)))
 
     def after_undo():
         with suppress(KubectlError):
             run_commands(kubectl, undo)
-        return json.loads(kubectl("get", name, "-o", "json"))
+        return read_object(api, manifest)
 
     changed = trial.changed(manifest)
     try:
-        expected = served(trial.edited(manifest))
-        before = served(manifest)
+        expected = replace_object(api, trial.edited(manifest))
+        before = replace_object(api, manifest)
         undo = trial.write_undo(before, manifest, tmp_path)
-        assert proposed([served(changed)], patches=[str(undo)])[0].undone.conflicts == ()
+        assert proposed([replace_object(api, changed)], patches=[str(undo)])[0].undone.conflicts == ()
         assert undo_trials.differences(before, after_undo()) == []
 
-        later = served(trial.edited(changed))
+        later = replace_object(api, trial.edited(changed))
         conflicts = proposed([later], patches=[str(undo)])[0].undone.conflicts
         result = after_undo()
     finally:
-        served(manifest)
+        replace_object(api, manifest)
     if result["metadata"]["resourceVersion"] == later["metadata"]["resourceVersion"]:
         assert conflicts
     else:
@@ -245,25 +269,22 @@ def test_a_later_edit_survives_the_undo_with_the_real_programs(kubectl, live, tm
 
 
 @pytest.mark.parametrize("seed", range(sampled(96)))
-def test_the_real_programs_agree_on_a_change_and_on_its_undo(kubectl, live, tmp_path, seed):
+def test_the_real_programs_agree_on_a_change_and_on_its_undo(kubectl, api, live, tmp_path, seed):
     """Kustomize gets the manifest, which lacks the defaults of the object that the patches were written for."""
     trial = undo_trials.drawn_change(seed)
     manifest = trial.manifest("default")
-    name = f"{manifest['kind'].lower()}/{manifest['metadata']['name']}"
-
-    def served(value):
-        return json.loads(kubectl("replace", "-f", "-", "-o", "json", stdin=json.dumps(value)))
 
     def after(folder):
         run_commands(kubectl, folder)
-        return json.loads(kubectl("get", name, "-o", "json"))
+        return read_object(api, manifest)
 
-    expected = served(trial.changed(manifest))
-    before = served(manifest)
+    expected = replace_object(api, trial.changed(manifest))
+    before = replace_object(api, manifest)
     patches, undo = trial.write_patches(before, tmp_path), tmp_path / "undo/proposed"
     assert undo_trials.differences(expected, after(patches)) == []
     changed = built(tmp_path / "changed", manifest, patches)
     assert undo_trials.differences(trial.changed(manifest), changed) == []
     if any(undo.glob("*_*.yaml")):
         assert undo_trials.differences(before, after(undo)) == []
-        assert undo_trials.differences(before, served(built(tmp_path / "restored", changed, undo))) == []
+        restored = built(tmp_path / "restored", changed, undo)
+        assert undo_trials.differences(before, replace_object(api, restored)) == []
