@@ -1,6 +1,5 @@
 """A small shop on a real control plane, with its history in a real Prometheus and an operator that may read both."""
 
-import json
 import time
 from contextlib import ExitStack, closing, contextmanager
 from types import SimpleNamespace
@@ -65,10 +64,7 @@ def create(bench, objects):
             owner["uid"] = uids[owner["uid"]]
         uids[dumped] = sure(bench.api.create(value))["metadata"]["uid"]
         if value["kind"] == "Pod":
-            status = json.dumps({"status": value["status"]})
-            bench.kubectl(
-                "patch", "pod", value["metadata"]["name"], "-n", NAMESPACE, "--subresource=status", "-p", status
-            )
+            sure(bench.api.patch(value, {"status": value["status"]}, subresource="status"))
 
 
 def open_shop(bench, folder, seconds):
