@@ -105,9 +105,13 @@ class PodCluster:
 
     def owned(self, group: str) -> dict[str, Manifest]:
         """What the operator wrote for a group, by kind."""
-        kinds = "configmaps,deployments,poddisruptionbudgets"
-        listed = self.kubectl.get(kinds, "--namespace", NAMESPACE, "--selector", f"{GROUP_LABEL}={group}")
-        return {each["kind"]: each for each in listed["items"]}
+        # Tests poll this, so it does not start kubectl.
+        return {
+            kind: each
+            for version, kind in (("v1", "ConfigMap"), ("apps/v1", "Deployment"), ("policy/v1", "PodDisruptionBudget"))
+            for each in self.api.all(version, kind, NAMESPACE)
+            if each["metadata"].get("labels", {}).get(GROUP_LABEL) == group
+        }
 
     # ---- pods to be placed ---------------------------------------------------------------------
 
