@@ -23,6 +23,7 @@ from stowplan_operator.scaling_tests.diagnosis import diagnose
 from stowplan_operator.scaling_tests.dry_run import check_changes
 from stowplan_operator.scaling_tests.ownership import MARK, Run
 from stowplan_operator.scaling_tests.spec import ScalingTest
+from support.commands import invoke
 from support.processes import CLI, environment
 from support.prometheus import free_port, serving
 
@@ -48,15 +49,35 @@ def cluster(rig, tmp_path_factory):
 
 
 @pytest.fixture
-def check(cluster, tmp_path):
+def write_test(cluster, tmp_path):
+    """Return a function that writes a test, and returns the arguments that run it from that folder."""
     plane, _, url = cluster
 
-    def start(steps, *arguments, **spec):
+    def write(steps, **spec):
         spec["steps"] = [{"name": f"s{number}", **step} for number, step in enumerate(steps)]
         test = {"apiVersion": "stowplan.io/v1alpha1", "kind": "ScalingTest", "metadata": {"name": "t"}, "spec": spec}
         (tmp_path / "test.yaml").write_text(yaml.safe_dump(test))
-        command = [sys.executable, "-c", CLI, "check", "-f", "test.yaml", "--kubeconfig", plane.kubeconfig]
-        command += ["--prometheus-url", url, "--junit", "junit.xml", *arguments]
+        source = ["--kubeconfig", plane.kubeconfig, "--prometheus-url", url]
+        return ["check", "-f", "test.yaml", *source, "--junit", "junit.xml"]
+
+    return write
+
+
+@pytest.fixture
+def check_here(write_test, tmp_path, monkeypatch):
+    """Return a function that runs a test in this process, asserts its exit code, and returns its output."""
+    monkeypatch.chdir(tmp_path)
+
+    def run(steps, *arguments, code):
+        return invoke(*write_test(steps), *arguments, code=code).output
+
+    return run
+
+
+@pytest.fixture
+def check(write_test, tmp_path):
+    def start(steps, *arguments, **spec):
+        command = [sys.executable, "-c", CLI, *write_test(steps, **spec), *arguments]
         return subprocess.Popen(
             command, cwd=tmp_path, env=environment(), text=True, stdout=subprocess.PIPE, stderr=subprocess.STDOUT
         )
@@ -103,10 +124,9 @@ def test_a_failed_expectation_is_exit_code_1_and_keep_leaves_the_objects(cluster
         ({"patch": [{**config_map("managed"), "dta": {}}]}, 'unknown field "dta"'),
     ],
 )
-def test_a_refused_change_is_named(cluster, check, change, message):
+def test_a_refused_change_is_named(cluster, check_here, change, message):
     cluster[1].create(config_map("managed", rate="1"))
-    code, output = ended(check([{**change, "expect": [TRUE]}]))
-    assert code == 1, output
+    output = check_here([{**change, "expect": [TRUE]}], code=1)
     assert message in output, output
     assert sure(cluster[1].read(config_map("managed")))["data"] == {"rate": "1"}
 
@@ -121,11 +141,10 @@ def test_a_refused_change_is_named(cluster, check, change, message):
         ("up", ("--junit", "absent/junit.xml"), 2, "--junit"),
     ],
 )
-def test_nothing_is_changed_unless_every_query_works(cluster, check, query, arguments, code, message):
+def test_nothing_is_changed_unless_every_query_works(cluster, check_here, query, arguments, code, message):
     arguments = [f"http://127.0.0.1:{free_port()}" if each == "DOWN" else each for each in arguments]
     steps = [{"apply": [config_map("early")]}, {"expect": [{"query": query}]}]
-    found, output = ended(check(steps, "--keep", *arguments))
-    assert found == code, output
+    output = check_here(steps, "--keep", *arguments, code=code)
     assert message in output, output
     assert "--no-prometheus" not in output, output
     assert cluster[1].read(config_map("early")).code == 404
@@ -283,14 +302,14 @@ def test_the_cleanup_puts_back_what_a_killed_run_has_deleted(cluster, started):
     assert cluster[1].read(item).code == 200
 
 
-def test_objects_of_another_run_stop_a_test_unless_it_deletes_them_first(cluster, started, check):
+def test_objects_of_another_run_stop_a_test_unless_it_deletes_them_first(cluster, started, check_here):
     plane, api, _ = cluster
     left = config_map("left")
     first = started({"apply": [left]})
     started({"delete": [left]}, {"apply": [left]})
     assert first.clean_up() == {}
-    code, output = ended(check([{"apply": [config_map("before")]}, {"patch": [left], "expect": [TRUE]}], "--keep"))
-    assert (code, api.read(config_map("before")).code) == (2, 404), output
+    output = check_here([{"apply": [config_map("before")]}, {"patch": [left], "expect": [TRUE]}], "--keep", code=2)
+    assert api.read(config_map("before")).code == 404, output
     assert plane.kubectl(*shlex.split(output.partition("delete them: kubectl")[2])).returncode == 0
     assert api.read(left).code == 404
 

@@ -1,8 +1,6 @@
 """`stowplan plan` with nothing but a kubeconfig: the real API server, and nginx and Prometheus behind its proxy."""
 
 import json
-import subprocess
-import sys
 from contextlib import ExitStack, closing
 
 import pytest
@@ -11,17 +9,16 @@ import yaml
 from integration.control_plane import ControlPlane
 from integration.kube_api import sure
 from integration.service_proxy import add_service, forwarding_to
-from support.processes import CLI, environment
+from support.commands import invoke
 from support.prometheus import behind_nginx, serving
 from support.recorded_cluster import NAMESPACE, Life, RecordedCluster, hpa
 
 pytestmark = [pytest.mark.rig, pytest.mark.slow]
 
 
-def plan(kubeconfig, results, *arguments):
-    command = [sys.executable, "-c", CLI, "plan", "--kubeconfig", kubeconfig, "--results", results, *arguments]
-    command += ["--seeds", "1", "--no-report", "-o", "json"]
-    return subprocess.run(command, capture_output=True, text=True, env=environment(), check=False)
+def plan(kubeconfig, results, *arguments, code=0):
+    command = ["plan", "--kubeconfig", kubeconfig, "--results", results, *arguments]
+    return invoke(*command, "--seeds", "1", "--no-report", "-o", "json", code=code)
 
 
 def test_prometheus_is_found_and_read_through_the_api_server(rig, tmp_path):
@@ -45,18 +42,15 @@ def test_prometheus_is_found_and_read_through_the_api_server(rig, tmp_path):
                     sure(api.patch(made, {"spec": {"taints": None}}))
 
         without = plan(plane.kubeconfig, tmp_path / "without")
-        assert without.returncode == 0, without.stderr
         assert "no Prometheus was found" in without.stderr
         assert json.loads(without.stdout).get("backtest") is None
 
         add_service(api, "down", {"app": "prometheus-server"}, has_pod=False)
-        down = plan(plane.kubeconfig, tmp_path / "down", *cluster.window)
-        assert down.returncode == 1
+        down = plan(plane.kubeconfig, tmp_path / "down", *cluster.window, code=1)
         assert "Service default/down:9090: HTTP 503 (no endpoints available" in down.stderr
 
         add_service(api, "up", {"app": "kube-prometheus-stack-prometheus"})
         done = plan(plane.kubeconfig, tmp_path / "out", *cluster.window)
-        assert done.returncode == 0, done.stderr
         totals = {each["name"]: each for each in json.loads(done.stdout)["backtest"]["totals"]}
         assert (totals["replicaHours"]["recorded"], totals["replicaHours"]["predicted"]) == (1, 1)
         assert '"POST ' not in (tmp_path / "nginx/access.log").read_text()
@@ -70,6 +64,5 @@ def test_prometheus_is_found_and_read_through_the_api_server(rig, tmp_path):
         limited = plane.kubeconfig.with_name("limited")
         limited.write_text(json.dumps(config))
         more = ["--snapshot", tmp_path / "cluster.json", "--prometheus-service", "default/up:9090", *cluster.window]
-        refused = plan(limited, tmp_path / "refused", *more)
-        assert refused.returncode == 1
+        refused = plan(limited, tmp_path / "refused", *more, code=1)
         assert "RBAC permission to get services/proxy in default" in refused.stderr

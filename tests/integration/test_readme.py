@@ -5,6 +5,7 @@ import os
 import re
 import subprocess
 import sys
+from contextlib import chdir
 from pathlib import Path
 
 import pytest
@@ -14,12 +15,13 @@ from integration.pod_cluster import pod_cluster
 from integration.recorded_shop import POOL_DEFINITION
 from integration.scheduling_load import pod
 from integration.versions import minor_version
+from support.commands import invoke
 from support.programs import program
 
 pytestmark = [pytest.mark.rig, pytest.mark.slow]
 
 PACK = "examples/profiles/pack.yaml"
-PLAN = "stowplan plan --no-prometheus --seeds 1 -j1 --no-report -o json"
+PLAN = "plan --no-prometheus --seeds 1 -j1 --no-report -o json"
 PATCHES, UNDO = "stowplan-plan/patches/scheduler-name", "stowplan-plan/undo-manifests"
 DEFAULT = "default-scheduler"
 SETTING = "--set nodepool/batch:consolidateAfter=5m"
@@ -59,6 +61,11 @@ class Reader:
         )
         assert done.returncode == 0, f"{command}\n{done.stdout}{done.stderr}"
         return done.stdout
+
+    def plan(self, arguments):
+        """Plan in this process, since a new one and its worker take longer to start than these plans take."""
+        with chdir(self.folder):
+            return invoke(*PLAN.split(), "--kubeconfig", self.cluster.plane.kubeconfig, *arguments.split()).stdout
 
     def prepare(self):
         (self.folder / "label.yaml").write_text(LABEL)
@@ -135,13 +142,13 @@ def test_the_profile_of_the_readme_is_planned_applied_seen_and_undone(rig, repos
         for node in cluster.kubectl.get("nodes")["items"]:
             cluster.api.patch(node, {"status": {"nodeInfo": {"kubeletVersion": f"v1.{minor}.0"}}}, subresource="status")
 
-        answer = reader.run(f"{PLAN} {CHANGE}")
+        answer = reader.plan(CHANGE)
         assert ("namespaceProfiles.enabled" in answer) == has_policy, answer
         assert ("route-not-available" in answer) == (not has_policy), answer
         if not has_policy:
-            assert "route-not-available" not in reader.run(f"{PLAN} {CHANGE} --patch {PATCHES}")
+            assert "route-not-available" not in reader.plan(f"{CHANGE} --patch {PATCHES}")
             commands = [command.replace(" --set namespaceProfiles.enabled=true", "") for command in commands]
-        commands.append(f"{PLAN} --results own -f {PACK} --scheduler-for images")
+        commands.append(f"stowplan {PLAN} --results own -f {PACK} --scheduler-for images")
         # tests/gitops/test_adoption.py takes a profile from Shadow to Active.
         for command in (*commands, f"kubectl apply -f {PACK}", label.replace("shop", "images")):
             reader.run(command)
@@ -168,9 +175,9 @@ def test_the_profile_of_the_readme_is_planned_applied_seen_and_undone(rig, repos
         assert (row["PLACED"], row["PENDING"], row["NODES"]) == ("3", "0", str(reader.work()["nodes"]))
         assert int(row["FULL%"]) >= 25
 
-        assert json.loads(reader.run(f"{PLAN} {CHANGE}"))["review"]["unappliedEdits"] == 0
+        assert json.loads(reader.plan(CHANGE))["review"]["unappliedEdits"] == 0
         assert ("routingPolicy" in (tmp_path / "stowplan-plan/data/cluster.json").read_text()) == has_policy
-        undo = json.loads(reader.run(f"{PLAN} --patch {UNDO}"))["review"]["undo"]
+        undo = json.loads(reader.plan(f"--patch {UNDO}"))["review"]["undo"]
         assert undo["undone"] == undo["edits"] == (2 if has_policy else 3)
 
         reader.apply(UNDO)
