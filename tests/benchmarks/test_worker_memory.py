@@ -15,7 +15,7 @@ from stowplan_scheduler.framework import shape_cache
 
 @pytest.mark.slow
 def test_a_worker_stops_growing_once_its_caches_are_full(monkeypatch):
-    """Small bounds fill within 300 pods. Without eviction, each pod leaves over 300 objects behind."""
+    """Small bounds, and 30 s of ended pods, fill within 500 pods. Without eviction, each leaves over 300 objects."""
     monkeypatch.setattr(machine, "MEMO_BYTES_PER_PROFILE", 200_000)
     monkeypatch.setattr(shadow, "MEMO_BYTES_PER_PROFILE", 200_000)
     monkeypatch.setattr(machine, "COUNTER_BYTES", 200_000)
@@ -28,7 +28,7 @@ def test_a_worker_stops_growing_once_its_caches_are_full(monkeypatch):
         gc.collect()
         return sys.getallocatedblocks()
 
-    full = objects_after(300)
+    full = objects_after(500)
     # The caches of parsed labels and quantities are still filling.
     assert (objects_after(600) - full) / 600 < 15
 
