@@ -5780,6 +5780,10 @@ spec:
                         description: 'What all of it saves. Absent: no saving was shown.'
                         type: string
                         maxLength: 32
+                      doubt:
+                        description: The harm that a run of the advice showed. It then has only repairs.
+                        type: string
+                        maxLength: 1000
                       repairCount:
                         description: The number of repairs, which raise what is too low.
                         type: integer

@@ -52,6 +52,7 @@ def answer_of(report: TuningReport, command: str = "stowplan tune", *, offers_me
     report = RealNames(report.rollouts).view(report)
     blocks: list[Block] = [
         _headline(report),
+        Paragraph(report.doubt, is_apart=True),
         Paragraph(sentence(_safety(report), about_cost(report)), is_apart=True),
         repairs_of(report),
         _requests(report),

@@ -63,6 +63,8 @@ def merge_answer(merge: Merge, report: TuningReport | None = None) -> Answer:
 def merge_headline(merge: Merge) -> str:
     """Return what was edited, and what that saves."""
     targets = _names(merge.targets)
+    if not merge.changed and merge.doubt:
+        return "Nothing was edited, since a run of the advice showed harm."
     if not merge.changed:
         cause = (
             f"none of the new advice fits {targets}" if not_edited(merge) else f"there is no new advice for {targets}"
@@ -84,12 +86,13 @@ def merge_headline(merge: Merge) -> str:
 
 def not_edited(merge: Merge) -> list[str]:
     """Return the advice that is left for a person. One line names the objects that no target holds."""
+    left = [merge.doubt, *merge.left] if merge.doubt else merge.left
     if not merge.absent:
-        return merge.left
+        return left
     names = some_of(list(map(str, merge.absent)), 10)
     verb = "is" if len(merge.absent) == 1 else "are"
     absent = f"{names} {verb} not defined in {_names(merge.targets)}. That advice is in patches/ of the results"
-    return [absent, *merge.left]
+    return [absent, *left]
 
 
 def merge_warnings(merge: Merge) -> list[str]:
@@ -115,6 +118,8 @@ def _other_overlays(merge: Merge) -> str:
 
 
 def _saving(merge: Merge) -> str:
+    if merge.doubt:
+        return "Only repairs were merged, since a run of the advice showed harm."
     prediction = merge.prediction
     if prediction is None or not merge.edited:
         return "Some of the advice is not edited." if not_edited(merge) else ""

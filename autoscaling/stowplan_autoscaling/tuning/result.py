@@ -200,3 +200,5 @@ class TuningReport(ReportPart, frozen=True, kw_only=True):
     has_short_history: bool = False
     """Whether `history` is less than a week. The summary then ends with `notice`."""
     about_repairs: str = ""
+    doubt: str = ""
+    """The harm that a run of quick advice showed, in sentences. The `changes` are then only repairs."""

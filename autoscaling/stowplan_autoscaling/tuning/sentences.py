@@ -106,8 +106,14 @@ def by_hand(
 
 
 def with_headline(report: TuningReport, headline: str, *more: str) -> TuningReport:
-    """Return the report with its headline, and with a summary that goes on with `more` and the notice."""
-    return replace(report, headline=headline, summary=" ".join(filter(None, (headline, *more, report.notice))))
+    """Return the report with its headline, and with a summary that goes on with `more`, the doubt and the notice."""
+    parts = (headline, *more, report.doubt, report.notice)
+    return replace(report, headline=headline, summary=" ".join(filter(None, parts)))
+
+
+def only_repairs(harm: str) -> str:
+    """Say that the savings are left out because of a harm, and how to check them."""
+    return f"The savings are left out, since {harm}. `stowplan tune` without --quick finds those that are safe."
 
 
 def with_advice(
@@ -255,6 +261,8 @@ def nothing_to_change(report: TuningReport, subjects: Mapping[str, Subject]) -> 
     """Say why a report has no patch."""
     if report.unfinished:
         return "Nothing worth changing was found so far, but the search is not finished."
+    if report.doubt:
+        return "Nothing is patched, since the advice may do harm."
     if report.left_out:
         return (
             f"Nothing is patched: only runs of the whole cluster can check {counted(len(report.left_out), 'change')}."

@@ -51,10 +51,16 @@ def checked_targets(options: Mapping[str, Any], results: str | None) -> list[Tar
     return targets
 
 
-def merge_advice(advice: Components, targets: Sequence[Target], save_edited: str | None = None) -> Merge:
-    """Merge advice into all targets or none, and return what was done. Raises BadInput, Failure."""
+def merge_advice(
+    advice: Components, targets: Sequence[Target], save_edited: str | None = None, doubt: str = ""
+) -> Merge:
+    """Merge advice into all targets or none, and return what was done. Raises BadInput, Failure.
+
+    `doubt` says why the advice has only its repairs.
+    """
     with _errors():
         merge = merging.merge_into(advice, *targets)
+    merge.doubt = doubt
     if save_edited is not None:
         old, new = (b"".join(b"---\n" + dumped(pair[side]) for pair in merge.objects) for side in (0, 1))
         try:

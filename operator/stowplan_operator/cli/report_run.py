@@ -25,7 +25,7 @@ from stowplan_operator.api.connection import Connection
 from stowplan_operator.api.errors import ApiError, NotFoundError
 from stowplan_operator.handlers.listing import OURS
 from stowplan_operator.handlers.names import GROUP, PROFILE, SIMULATION
-from stowplan_operator.handlers.observed import mapping, observed
+from stowplan_operator.handlers.observed import mapping, observed, text
 from stowplan_operator.handlers.simulations.report_store import first_part, parts_of, read_sections
 from stowplan_operator.simulations.patches import unpack_patches, write_patches
 
@@ -67,7 +67,7 @@ def save_report(
     merge_options = merge_options or {}
     targets = checked_targets(merge_options, results)
     try:
-        page, components, about = asyncio.run(_fetch(connection_of(kubeconfig, context), kind, name, namespace))
+        page, components, about, doubt = asyncio.run(_fetch(connection_of(kubeconfig, context), kind, name, namespace))
     except ApiError as error:
         raise Failure(f"the report of {kind} {name} cannot be read: {error}") from None
     if targets and len(components) > 1:
@@ -89,7 +89,7 @@ def save_report(
             click.echo(one_line(f"patches: {folders[0]}, undo: {folders[1]}"), err=is_piped)
     if targets:
         advice = next(iter(components.values()), Components({}, {}))
-        merge = merge_advice(advice, targets, merge_options.get("save_edited"))
+        merge = merge_advice(advice, targets, merge_options.get("save_edited"), doubt)
         warn_of_results(merge, [path for path in (output, results) if path and path != "-"])
         details = merge_options.get("details", False)
         if is_piped:
@@ -112,8 +112,11 @@ def _save_page(page: bytes, output: str) -> None:
 
 async def _fetch(
     connection: Connection, kind: str, name: str, namespace: str
-) -> tuple[bytes, dict[str, Components], str]:
-    """Return the page, the patches, and a line about its run. Raises ApiError, BadInput, Failure."""
+) -> tuple[bytes, dict[str, Components], str, str]:
+    """Return the page, the patches, a line about its run, and the doubt about its advice.
+
+    Raises ApiError, BadInput, Failure.
+    """
     async with ApiClient(connection) as client:
         try:
             owner = observed((await client.call(Call("GET", OURS[kind].path(name)))).sure().json())
@@ -139,4 +142,5 @@ async def _fetch(
         about += f", for generation {data['generation']} (the newest is {owner.generation})"
     if newest and not newest.get("report"):
         about += f". Since then: {state}"
-    return page, components, about
+    advice = mapping(mapping(owner.status.get("lastResult")).get("advice"))
+    return page, components, about, text(advice.get("doubt"))

@@ -91,7 +91,7 @@ def run_tune(options: Mapping[str, Any], commands: PrintedCommands, *, has_histo
             if targets and not terminal.is_stopped():
                 with _errors(root):
                     advice = Components(files_of(root / PATCHES_FOLDER), files_of(root / UNDO_FOLDER))
-                merge = merge_advice(advice, targets, options.get("save_edited"))
+                merge = merge_advice(advice, targets, options.get("save_edited"), result.doubt)
                 if not quiet:
                     warn_of_results(merge, [str(root)])
         finally:

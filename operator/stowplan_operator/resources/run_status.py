@@ -120,6 +120,9 @@ class AdviceStatus(Part):
     hash: str = option("", "A hash of the settings to change, without the amounts. Absent: no advice.", max_length=64)
     is_new: bool | None = option(None, "Whether that hash differs from the one of the run before.")
     saving_per_month: str | None = option(None, "What all of it saves. Absent: no saving was shown.", max_length=32)
+    doubt: str = option(
+        "", "The harm that a run of the advice showed. It then has only repairs.", max_length=LONGEST_TEXT
+    )
     repair_count: int = option(0, "The number of repairs, which raise what is too low.", ge=0)
     repairs: Annotated[tuple[AdvisedChange, ...], FromList] = parts("The first repairs.", max_length=MAX_ITEMS)
     change_count: int = option(0, "The number of the other changes.", ge=0)

@@ -173,6 +173,8 @@ def _short_line(cluster: ComparisonReport, tuning: TuningReport, findings: int) 
     counts = {"repair": repairs, "other change": len(tuning.changes) - repairs, "finding": findings}
     numbers = ", ".join(f"{count:,} {noun if count == 1 else noun + 's'}" for noun, count in counts.items())
     line = f"{', '.join(parts)}. {numbers}."
+    if tuning.doubt:
+        line = f"A run of the advice showed harm, so its savings are left out. {line}"
     return f"Only {seconds(tuning.history)} of history. {line}" if tuning.has_short_history else line
 
 
@@ -193,6 +195,8 @@ def _advice(tuning: TuningReport) -> dict[str, Any]:
         "changeCount": len(others),
         "changes": [_entry(change) for change in others[:MAX_ITEMS]],
     }
+    if tuning.doubt:
+        advice["doubt"] = tuning.doubt[:LONGEST_TEXT]
     if tuning.changes:
         advice["hash"] = _hash(tuning.changes)
     if tuning.saving is not None:

@@ -290,16 +290,16 @@ def test_a_small_cut_in_a_fluid_pool_is_priced_by_its_requests_without_a_run(tmp
     assert "pricing the advice" not in here.steps
 
 
-@pytest.mark.parametrize(
-    ("harmed", "kept"), [(WEB, ["Deployment shop/api"]), ("Deployment shop/neighbour", []), ("", [])]
-)
-def test_harm_in_the_pricing_run_takes_back_the_cuts_that_may_cause_it(harmed, kept, tmp_path, monkeypatch):
+@pytest.mark.parametrize("harmed", [WEB, "Deployment shop/neighbour", ""])
+def test_harm_in_the_pricing_run_takes_back_all_cuts(harmed, tmp_path, monkeypatch):
     saving = Saving(doubt="one run showed harm", harms=[Harm(harmed, "downtime got worse")])
     monkeypatch.setattr("stowplan_autoscaling.tuning.quick.search.saving_of", lambda *_: saving)
     objects = [deployment("web"), deployment("api"), deployment("neighbour")]
     report = quick(tmp_path, simulation(objects, [usage("web", 0.1), usage("api", 0.1)]))
-    assert [change.subject for change in report.changes] == kept
+    assert not report.changes
+    assert "may do harm. The savings are left out, since one run showed harm." in report.summary
     assert "in one run, downtime got worse" in reasons(report.left_out)
+    assert "Deployment shop/api" in [note.workload for note in report.left_out if note.edits]
 
 
 def test_a_bound_on_downtime_keeps_the_requests_where_a_single_replica_would_be_drained(tmp_path):

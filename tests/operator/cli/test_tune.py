@@ -8,6 +8,8 @@ import yaml
 
 from benchmarks import usage_study
 from benchmarks.tune_study import Recording, played
+from stowplan_autoscaling.tuning.checks import Harm
+from stowplan_autoscaling.tuning.quick.saving import Saving
 from support.commands import invoke
 from support.processes import CLI, python_piped
 from support.prometheus import serving
@@ -230,3 +232,19 @@ def test_advice_is_merged_into_a_component_once(source, tmp_path):
     assert json.loads(again.stdout)["status"] == "tuned"
     assert "merged: Nothing was edited" in again.stderr
     assert files_of(tmp_path / "git/advice") == merged
+
+
+def test_only_the_repairs_of_advice_that_showed_harm_are_merged(tmp_path, monkeypatch):
+    saving = Saving(doubt="one run showed downtime", harms=[Harm("Deployment shop/web", "downtime got worse")])
+    monkeypatch.setattr("stowplan_autoscaling.tuning.quick.search.saving_of", lambda *_: saving)
+    objects = [deployment("web"), deployment("idle"), deployment("starved", cpu="100m", memory="256Mi")]
+    file = write(tmp_path, simulation(objects, [usage("web", 0.1), usage("idle", 0.1), usage("starved", 2)]))
+    (tmp_path / "git").mkdir()
+    manifests = tmp_path / "git/all.yaml"
+    manifests.write_text(yaml.safe_dump_all(objects))
+    answer = " ".join(invoke("tune", "--quick", "-f", file, *QUICK, "--merge-into", "git").stdout.split())
+    assert "in 1 file. Only repairs were merged, since a run of the advice showed harm." in answer
+    assert "The savings are left out, since one run showed downtime." in answer
+    *others, starved = yaml.safe_load_all(manifests.read_text())
+    assert others == objects[:2]
+    assert starved != objects[2]

@@ -77,6 +77,8 @@ class Merge:
     targets: list[Path] = field(default_factory=list)
     prediction: Prediction | None = None
     """What all of the advice saves, edited or not."""
+    doubt: str = ""
+    """Why the advice has only its repairs, if a run showed harm."""
     changed: list[str] = field(default_factory=list)
     edited: list[EditedValue] = field(default_factory=list)
     removed: list[str] = field(default_factory=list)

@@ -101,6 +101,7 @@ class _Reporter:
             unchecked=_UNCHECKED,
             rollouts=rollouts_of([loaded]),
             is_quick=True,
+            doubt=sentences.only_repairs(search.saving.doubt) if search.saving and search.saving.harms else "",
         )
         if not self._changed:
             return sentences.with_headline(report, sentences.nothing_to_change(report, self._subjects))
@@ -193,6 +194,8 @@ class _Reporter:
         saving = self._search.saving
         if saving is None:
             return None
+        if saving.harms:
+            return Cost(doubt="no run has tried the repairs alone")
         if saving.doubt or not has_autoscaler(self._loaded):
             return Cost(doubt=saving.doubt, has_autoscaler=False)
         if saving.hourly is None:

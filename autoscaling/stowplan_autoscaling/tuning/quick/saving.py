@@ -70,7 +70,7 @@ def _measured(old: Run, new: Run, plan: Plan, rules: Rules) -> Saving:
     found = Compared(replace(plan, rehearses=False), [old], [new], rules).harms()
     if harms := [harm for harm in found if not harm.is_undecided]:
         harmed = f" for {harms[0].workload}" if harms[0].workload else ""
-        return Saving(doubt=f"one run showed harm{harmed} ({harms[0].text}), so run the whole tune first", harms=harms)
+        return Saving(doubt=f"one run of the advice showed harm{harmed} ({harms[0].text})", harms=harms)
     # Where settings were edited during the history, a run with today's is not meant to match the recording.
     if not old.loaded.timeline.edits and (doubt := doubt_about_nodes(old, old)):
         return Saving(doubt=doubt)
