@@ -8,8 +8,8 @@ inputs:
     description: The rendered manifests before the change, one per line. Without them, drift counts as part of the change.
     default: ""
   fail-on:
-    description: The results that fail the step, as for --fail-on; harm,not-evaluated suits most teams. Empty never fails on a result.
-    default: worse,trade-off,not-evaluated
+    description: The results that fail the step, as for --fail-on. Empty never fails on a result. To limit the cost, set max-cost-increase.
+    default: harm,not-evaluated
   max-cost-increase:
     description: Fails the step if the cost rises by more than this, as an amount a month (200) or a percentage (5%). Empty sets no limit.
     default: ""

@@ -188,6 +188,14 @@ def test_quick_is_passed_on_unless_it_is_turned_off(action, tmp_path, inputs, is
     assert ("--quick" in comment) == is_quick
 
 
+def test_by_default_a_higher_cost_is_no_reason_to_fail(action, tmp_path):
+    echo = tmp_path / "echo"
+    echo.write_text('#!/bin/sh\necho "$@"')
+    echo.chmod(0o755)
+    _, (comment,) = action(stowplan=echo, files="new one.yaml")
+    assert "--fail-on=harm,not-evaluated --quick " in comment
+
+
 @pytest.mark.parametrize(("server", "uploads"), [("github.com", True), ("a.ghe.com", True), ("git.example", False)])
 def test_the_cost_limit_is_passed_on_and_the_comment_goes_to_the_workflow_s_server(action, tmp_path, server, uploads):
     echo = tmp_path / "echo"
