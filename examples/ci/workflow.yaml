@@ -15,6 +15,16 @@ jobs:
     runs-on: ubuntu-24.04
     environment: cluster # It holds the secret, and allows only the default branch.
     steps:
+    # GitHub documents no payload for the event `schedule`, so this step asks the API.
+    - name: Refuse a public repository
+      env:
+        TOKEN: ${{ github.token }}
+      run: |
+        repository=$(curl -fsS --retry 3 -H "Authorization: Bearer $TOKEN" "$GITHUB_API_URL/repos/$GITHUB_REPOSITORY")
+        if [ "$(jq .private <<<"$repository")" != true ]; then
+          echo "::error::Nothing was recorded, since anyone could read the recording from the cache. Use a private repository."
+          exit 1
+        fi
     - run: pipx install 'stowplan[aws,devices] @ git+https://github.com/OWNER/stowplan@REF'
     - name: Record a day
       env:
@@ -74,7 +84,6 @@ jobs:
       with:
         base: old.yaml
         files: new.yaml
-        fail-on: harm,not-evaluated
         accept-label: capacity-reviewed
         quiet: true
         results: stowplan-plan

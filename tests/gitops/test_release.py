@@ -14,6 +14,7 @@ import pytest
 from deploy.manifests import documents, read
 from gitops.helm import DEPLOY, REPOSITORY, rendered
 from stowplan_scheduler import __version__
+from support.file_server import serving
 from support.programs import program
 
 IMAGE = "registry.example.com/team/stowplan"
@@ -139,3 +140,20 @@ def test_the_example_workflow_refuses_a_recording_of_over_a_week(tmp_path, days,
     os.utime(tmp_path / "day.stowplan", (written, written))
     done = subprocess.run(["bash", "-ec", script], cwd=tmp_path, capture_output=True, text=True, check=False)
     assert (done.returncode, "nightly job 'record'" in done.stdout) == (code, bool(code))
+
+
+@pytest.mark.parametrize(
+    ("answer", "records"), [('{"private": true}', True), ('{"private": false}', False), ("{}", False), (None, False)]
+)
+def test_the_example_workflow_records_only_if_github_calls_the_repository_private(tmp_path, answer, records):
+    (workflow,) = read(REPOSITORY / "examples/ci/workflow.yaml")
+    first, *others = workflow["jobs"]["record"]["steps"]
+    assert not any("if" in step or "continue-on-error" in step for step in (first, *others))
+    (tmp_path / "repos/o").mkdir(parents=True)
+    if answer is not None:
+        (tmp_path / "repos/o/r").write_text(answer)
+    path = os.pathsep.join([str(Path(program("jq")).parent), os.environ["PATH"]])
+    with serving(tmp_path) as url:
+        runner = {"PATH": path, "TOKEN": "t", "GITHUB_API_URL": url, "GITHUB_REPOSITORY": "o/r"}
+        done = subprocess.run(["bash", "-ec", first["run"]], env=runner, capture_output=True, text=True, check=False)
+    assert (done.returncode == 0) == records, done.stderr
