@@ -54,12 +54,13 @@ class InputError(ValueError):
 
 
 class ShortHistoryError(InputError):
-    """The history has less than `needed` seconds, as it has for a while after Prometheus was installed."""
+    """The history has `found` of the `needed` seconds, as it has for a while after Prometheus was installed."""
 
-    def __init__(self, problem: str, needed: int, advice: str = "") -> None:
+    def __init__(self, problem: str, needed: int, advice: str = "", *, found: int = 0) -> None:
         super().__init__("history", "", "", f"{problem}: {advice}" if advice else problem)
         self.problem = problem
         self.needed = needed
+        self.found = found
 
     def naming(self, originals: Mapping[str, str]) -> InputError:
         """Return this error, which names no file."""

@@ -13,12 +13,19 @@ NOT_ALLOWED: Final = "NotAllowed"
 URL_REFUSED: Final = "UrlRefused"
 LIMIT_EXCEEDED: Final = "LimitExceeded"
 PROMETHEUS_UNAVAILABLE: Final = "PrometheusUnavailable"
+HISTORY_TOO_SHORT: Final = "HistoryTooShort"
 CLUSTER_UNAVAILABLE: Final = "ClusterUnavailable"
 EXECUTOR_UNAVAILABLE: Final = "ExecutorUnavailable"
 PRICES_INVALID: Final = "PricesInvalid"
 RUN_FAILED: Final = "RunFailed"
 
-TRANSIENT: Final = (PROMETHEUS_UNAVAILABLE, CLUSTER_UNAVAILABLE, EXECUTOR_UNAVAILABLE, PRICES_INVALID)
+TRANSIENT: Final = (
+    PROMETHEUS_UNAVAILABLE,
+    HISTORY_TOO_SHORT,
+    CLUSTER_UNAVAILABLE,
+    EXECUTOR_UNAVAILABLE,
+    PRICES_INVALID,
+)
 """These causes are outside the Simulation, so the run is retried."""
 REASONS: Final = (COMPLETED, INVALID, NOT_ALLOWED, URL_REFUSED, LIMIT_EXCEEDED, RUN_FAILED, *TRANSIENT)
 

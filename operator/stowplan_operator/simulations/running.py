@@ -11,6 +11,7 @@ import msgspec
 
 from stowplan_autoscaling.drills import DrillReport
 from stowplan_autoscaling.experiment import ComparisonReport, ExecutorError, Failures, Plan, WorkerLostError
+from stowplan_autoscaling.fitting.output import duration
 from stowplan_autoscaling.inputs.errors import FieldError, InputError, ShortHistoryError
 from stowplan_autoscaling.runs.executors.executor import Silent
 from stowplan_autoscaling.runs.executors.runner import Progress, RunFailedError
@@ -31,6 +32,7 @@ from .judging import GateRuns, gate_outcome, gate_runs, outcome_of
 from .messages import (
     CLUSTER_UNAVAILABLE,
     EXECUTOR_UNAVAILABLE,
+    HISTORY_TOO_SHORT,
     INVALID,
     MAX_PATCH_BYTES,
     MAX_REPORT_BYTES,
@@ -121,8 +123,7 @@ def _run_errors(request: Request, scenario: Scenario) -> Iterator[None]:
         yield
     except InputError as error:
         if isinstance(error, ShortHistoryError) and _will_have_history(request, error.needed):
-            message = f"Prometheus has too little history so far: {error.problem}"
-            raise RunError(PROMETHEUS_UNAVAILABLE, message) from None
+            raise _too_short(error, is_review=scenario.is_review) from None
         raise RunError(INVALID, str(scenario.about_resource(error))) from None
     except (FieldError, ProfileError) as error:
         raise RunError(INVALID, str(error)) from None
@@ -141,10 +142,20 @@ def _run_errors(request: Request, scenario: Scenario) -> Iterator[None]:
         raise RunError(EXECUTOR_UNAVAILABLE, str(error)) from None
 
 
+def _too_short(error: ShortHistoryError, *, is_review: bool) -> RunError:
+    """Return the error of a run that waits for a new Prometheus to collect history."""
+    from stowplan_autoscaling.tuning.trials import SHORTEST
+
+    # The fit fails first, and needs less than the review does.
+    needed = max(error.needed, SHORTEST) if is_review else error.needed
+    amounts = f"Prometheus has {duration(error.found)} so far, and {duration(needed)} are needed"
+    return RunError(HISTORY_TOO_SHORT, f"the history is too short: {amounts}")
+
+
 def _will_have_history(request: Request, seconds: int) -> bool:
     """Return whether waiting can bring this much history. It cannot if spec.duration is shorter."""
-    duration = request.spec.get("duration")
-    return request.live is not None and (duration is None or parse_duration(duration) >= seconds * 10**9)
+    window = request.spec.get("duration")
+    return request.live is not None and (window is None or parse_duration(window) >= seconds * 10**9)
 
 
 def _with_patches(outcome: Outcome, results: str) -> Outcome:

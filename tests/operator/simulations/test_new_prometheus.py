@@ -7,17 +7,35 @@ from stowplan_operator.simulations.messages import TRANSIENT
 from support.prometheus import serving
 from support.recorded_cluster import START, Life, RecordedCluster
 
+pytestmark = pytest.mark.slow
 
-@pytest.mark.slow
-@pytest.mark.parametrize(
-    ("end", "spec", "is_retried"), [(600, {}, True), (180, {}, True), (600, {"duration": "10m"}, False)]
-)
-def test_a_review_with_too_little_history_is_tried_again(run, tmp_path, monkeypatch, end, spec, is_retried):
-    cluster = RecordedCluster(600)
+REVIEW = {"run": {"live": {}, "tune": {}}}
+
+
+@pytest.fixture(scope="module")
+def site(tmp_path_factory):
+    folder, cluster = tmp_path_factory.mktemp("new-prometheus"), RecordedCluster(600)
     cluster.node("node-0")
     cluster.workload("web", [Life(created=0, ready=10)], 0.2)
-    snapshot, history = cluster.write(tmp_path / "cluster")
+    snapshot, history = cluster.write(folder / "cluster")
+    with serving(history, folder / "prometheus") as url:
+        yield snapshot, url
+
+
+@pytest.mark.parametrize(
+    ("end", "spec", "reason", "words"),
+    [
+        (600, REVIEW, "HistoryTooShort", "too short: Prometheus has 9m30s so far, and 30m are needed"),
+        (180, REVIEW, "HistoryTooShort", "too short: Prometheus has 1m30s so far, and 30m are needed"),
+        (180, {"run": {"live": {}}}, "HistoryTooShort", "too short: Prometheus has 1m30s so far, and 5m are needed"),
+        (15, REVIEW, "PrometheusUnavailable", "too short: a run needs 5m, and a review 30m"),
+        (-60, REVIEW, "PrometheusUnavailable", "too short: a run needs 5m, and a review 30m"),
+        (600, {**REVIEW, "duration": "10m"}, "Invalid", "at least 30m"),
+    ],
+)
+def test_a_run_with_too_little_history_says_how_much_it_needs(run, site, monkeypatch, end, spec, reason, words):
+    snapshot, url = site
     monkeypatch.setattr(live, "latest_end", lambda: START + end)
-    with serving(history, tmp_path / "prometheus") as url:
-        outcome = run({"run": {"live": {}, "tune": {}}, **spec}, snapshot, prometheus_url=url)
-    assert (outcome.reason in TRANSIENT, "are needed" in outcome.message) == (is_retried, True), outcome.message
+    outcome = run(spec, snapshot, prometheus_url=url)
+    assert (outcome.reason, words in outcome.message) == (reason, True), outcome.message
+    assert (outcome.reason in TRANSIENT) == (reason != "Invalid"), "only waiting is tried again"

@@ -37,7 +37,7 @@ def trimmed(history: History, out: Output) -> History:
         start = end = history.start
     if end - start < SHORTEST:
         message = f"only {duration(end - start)} of the window have CPU data and {duration(SHORTEST)} are needed"
-        raise ShortHistoryError(message, SHORTEST, f"check the window ({Term.WINDOW})")
+        raise ShortHistoryError(message, SHORTEST, f"check the window ({Term.WINDOW})", found=end - start)
     if (start, end) != (history.start, history.end):
         out.warn(
             f"history: there is data only from {timestamp(start)} to {timestamp(end)}, so the run covers "
