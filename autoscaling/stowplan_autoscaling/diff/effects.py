@@ -152,7 +152,7 @@ def changes_between(before: LoadedSimulation, after: LoadedSimulation) -> Change
         if after.spec.recording is not None:
             _check_schedule(found, record.was, record.now, after.spec)
     if after.spec.recording is not None:
-        for workload, old, new in readmitted(before.objects, after.objects):
+        for workload, old, new in readmitted(before.objects, after.objects, after.timeline.pods.values()):
             _add_defaults(found, workload, old, new)
         for workload, old, new in with_resized_sidecars(before.objects, after.objects, after.resized_sidecars):
             _add_defaults(found, workload, old, new)

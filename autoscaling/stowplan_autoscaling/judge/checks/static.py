@@ -30,12 +30,15 @@ from stowplan_autoscaling.judge.amounts import counted
 from stowplan_autoscaling.kernel import Kernel
 from stowplan_autoscaling.loading.admission.deleting import is_stopped
 from stowplan_autoscaling.loading.admission.pod_security import ENFORCE, violations
+from stowplan_autoscaling.loading.admission.readmission import without_old_defaults
 from stowplan_autoscaling.loading.owners import (
     Owners,
     at,
     entries,
     is_selected_by,
+    put,
     selects,
+    with_template,
 )
 from stowplan_autoscaling.loading.pools.autoscaler_flags import is_autoscaler, premature_flags
 from stowplan_autoscaling.loading.preparing.devices import given_devices
@@ -138,6 +141,7 @@ def static_findings(before: LoadedSimulation, after: LoadedSimulation) -> list[S
         *findings,
         *refused_claims(before, after),
         *new.misfit_jobs(old),
+        *new.misfit_successors(old),
         *lost_references(before, after),
         *lost_node_classes(before, after),
         *_unknown_flags(before, after),
@@ -287,11 +291,27 @@ class _Checks:
                 found = self.worded(group, _Failure("fit", "fits no node or pool"), pod)
                 yield replace(found, fix=found.fix or "keep a pool that suits its pods, or change their requests first")
 
+    def misfit_successors(self, before: _Checks) -> Iterator[StaticFinding]:
+        """Yield a finding for a namespace whose pods without a template would fit no node with its new defaults."""
+        pods = [workload for workload in self.workloads.values() if workload.dumped and workload.kind == "Pod"]
+        told = set()
+        for pod in without_old_defaults(pods, before._loaded.objects, self._loaded.objects):
+            name = pod.described
+            successor = with_template(pod, put(pod.template, ("spec", "nodeName"), ""))
+            if pod.namespace in told or before._without_room(name, successor):
+                continue
+            if misfit := self._without_room(name, successor):
+                told.add(pod.namespace)
+                yield self.worded(name, _Failure("fit", "would fit no node or pool when it is created again"), misfit)
+
     def _misfit(self, template: str) -> ClusterPod | None:
-        """Return the pod of a recorded template if it arrives, and has no room even on an otherwise empty node."""
+        """Return the pod of a recorded template if it arrives, and has no room."""
         if template not in self._arriving:
             return None
-        group, manifest = self._loaded.timeline.pods[template]
+        return self._without_room(*self._loaded.timeline.pods[template])
+
+    def _without_room(self, group: str, manifest: Manifest) -> ClusterPod | None:
+        """Return an admitted pod if it has no room even on an otherwise empty node."""
         try:
             pod = self._admission.admit("Pod", typed_object(manifest))
         except ApiError:
