@@ -7,6 +7,7 @@ from typing import Final, NamedTuple
 
 OF_COMPARISONS: Final = (
     "harm",
+    "caution",
     "worse",
     "trade-off",
     "not-evaluated",

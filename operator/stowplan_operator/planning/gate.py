@@ -21,6 +21,7 @@ from stowplan_autoscaling.spec.gate_conditions import CostLimit
 if TYPE_CHECKING:
     from stowplan_autoscaling.drills import DrillReport
 
+CAUTION: Final = "caution"
 HARM: Final = "harm"
 NO_BACKTEST: Final = "no-backtest"
 NOT_EVALUATED: Final = "not-evaluated"
@@ -47,7 +48,7 @@ def _condition(status: str) -> str:
     return status.replace(" ", "-")
 
 
-_KNOWN: Final = frozenset({*map(_condition, get_args(Status)), *_ALSO, *_ALSO.values(), NO_BACKTEST, HARM})
+_KNOWN: Final = frozenset({*map(_condition, get_args(Status)), *_ALSO, *_ALSO.values(), NO_BACKTEST, HARM, CAUTION})
 
 
 def tripped(statuses: Iterable[str], fail_on: Collection[str]) -> list[str]:
@@ -59,7 +60,11 @@ def tripped(statuses: Iterable[str], fail_on: Collection[str]) -> list[str]:
         raise ValueError(f"unknown gate condition {unknown[0]!r}; known are {', '.join(sorted(_KNOWN))}")
     met = set(map(_condition, statuses))
     met |= {_ALSO[each] for each in met if each in _ALSO}
-    return [each for each in fail_on if each in met]
+    conditions = list(fail_on)
+    if CAUTION in fail_on:
+        # The graver verdicts keep their own names, so that a reviewer can still accept what was not evaluated.
+        conditions = [HARM, NOT_EVALUATED, *conditions]
+    return [each for each in dict.fromkeys(conditions) if each in met]
 
 
 def statuses_of(report: ComparisonReport, candidate: str | None = None) -> list[str]:
@@ -71,7 +76,11 @@ def statuses_of(report: ComparisonReport, candidate: str | None = None) -> list[
     if not gated or not report.is_complete:
         statuses.append(NOT_EVALUATED)
     for side in gated:
-        statuses += candidate_outcome(Subject(report, side)).gated_statuses
+        outcome = candidate_outcome(Subject(report, side))
+        statuses += outcome.gated_statuses
+        # A missed goal has the headline Harm without the status of that name.
+        if outcome.word in {"Caution", "Harm"}:
+            statuses.append(CAUTION)
     return statuses
 
 

@@ -122,7 +122,7 @@ def small_answer(
     try:
         answer = small_run(
             plan, results, executor, stop=question.stop, listener=listener, is_settled=gate.is_settled,
-            fails_on_harm=HARM in gate.fail_on, namespaces=namespaces,
+            fails_on_harm=bool(tripped([HARM], gate.fail_on)), namespaces=namespaces,
             needs_all_seeds=question.seeds is not None, needs_price=needs_price,
             most_of_cluster=MOST_OF_CLUSTER if question.quick else _MOST_OF_PREVIEW,
         )  # fmt: skip
