@@ -4415,6 +4415,7 @@ spec:
                       type: string
                       enum:
                       - harm
+                      - caution
                       - worse
                       - trade-off
                       - not-evaluated
@@ -4425,7 +4426,7 @@ spec:
                       - no-backtest
                       - failed
                       - degraded
-                    maxItems: 11
+                    maxItems: 12
                     x-kubernetes-list-type: atomic
                   maxCostIncrease:
                     description: 'The largest rise in cost that passes: an amount a month (200), or a percentage (5%).'
@@ -5055,8 +5056,8 @@ spec:
                           type: string
                         maxProperties: 16
                       peak:
-                        description: 'With a duration of 24h or more, also judge changes and drills at the usual peak of the
-                          last 14 days. Default: true.'
+                        description: 'With spec.change.failOn or a duration of 24h or more, also judge at the usual peak of
+                          the last 14 days. Default: true.'
                         type: boolean
                       minHistory:
                         description: 'Under spec.change.failOn, a cut is not evaluated with less history than this. Default:

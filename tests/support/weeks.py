@@ -1,5 +1,6 @@
 """Two weeks of a small cluster that end on a Monday at 08:00, as a recording. No Prometheus is needed."""
 
+import time
 from dataclasses import replace
 
 import numpy as np
@@ -92,10 +93,12 @@ class TwoWeeks:
                 signals.setdefault(signal, []).append(Series(labels, history.times[there], values[there]))
         return replace(history, signals=signals)
 
-    def write(self, path, *, with_levels=True, failure=""):
+    def write(self, path, *, with_levels=True, failure="", window=DAY, age=None):
+        """With an `age` in seconds, it is the recording of a real cluster that was taken so long ago."""
         contents = Contents(
-            taken=END, objects=self.cluster.objects, listing=SnapshotResult(), histories=[self._history(DAY)],
-            usage=None, levels=self._history(14 * DAY) if with_levels and not failure else None, is_generated=True,
+            taken=END if age is None else int(time.time()) - age, is_generated=age is None,
+            objects=self.cluster.objects, listing=SnapshotResult(), histories=[self._history(window)],
+            usage=None, levels=self._history(14 * DAY) if with_levels and not failure else None,
             levels_absence=failure, levels_failed=bool(failure),
         )  # fmt: skip
         with path.open("wb") as file:

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterator, Mapping
+from collections.abc import Iterator, Mapping, Sequence
 from contextlib import ExitStack, contextmanager
 from dataclasses import fields
 from typing import Any
@@ -37,12 +37,12 @@ def planning_errors(results: str) -> Iterator[None]:
 
 def prepare(
     lock: ExitStack, inputs: Inputs, results: str, proposal: Proposal | None = None, *, seeds: int, quiet: bool,
-    all_rows: bool = True,
+    all_rows: bool = True, fail_on: Sequence[str] = (),
 ) -> Prepared:  # fmt: skip
     """Writes a drill's Simulation behind a progress bar. `lock` locks the directory. Raises BadInput, Failure."""
     with planning_errors(results), progress(quiet=quiet, faster=FASTER_READING) as report:
         steps = prepared(
             inputs, results, proposal, seeds=seeds, third_party=third_party_plugins(),
-            report=report, all_rows=all_rows, keeps_placement=True,
+            report=report, all_rows=all_rows, keeps_placement=True, fail_on=fail_on,
         )  # fmt: skip
         return lock.enter_context(steps)

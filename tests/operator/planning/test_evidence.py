@@ -2,6 +2,7 @@
 
 import json
 import random
+import re
 from copy import deepcopy
 
 import pytest
@@ -15,7 +16,7 @@ from support.priced_clusters import plan
 from support.short_plans import coarsen_runs
 from support.sweeps import sampled
 from support.syncs import bound_claim, commit, in_git, manifest, reading, webhooks
-from support.weeks import MIB, TwoWeeks, on_days, on_weekdays
+from support.weeks import DAY, HOUR, MIB, TwoWeeks, on_days, on_weekdays
 
 GATE = "--fail-on=harm,not-evaluated"
 SETTINGS = manifest("ConfigMap", "settings", data={"mode": "fast"})
@@ -40,8 +41,8 @@ def autoscaled():
     return Cluster(3, ["on-demand"]).deployment("web", 3).hpa("web", 3, "100m", 40)
 
 
-def of_recording(folder, weeks, *options, code=0):
-    inputs = "--snapshot", weeks.write(folder / "day.stowplan"), "--results", folder / "out"
+def of_recording(folder, weeks, *options, code=0, **recording):
+    inputs = "--snapshot", weeks.write(folder / "day.stowplan", **recording), "--results", folder / "out"
     return " ".join(
         invoke("plan", "--quick", *inputs, "--seeds=1", "-j1", "--no-report", *options, code=code).stdout.split()
     )
@@ -84,6 +85,65 @@ def test_fewer_accepted_days_still_replay_their_single_peak(tmp_path):
     weeks = TwoWeeks(days=3).app("web", 0.2, memory=on_days([11], 900 * MIB, 100 * MIB), limits={"memory": "2Gi"})
     answer = of_recording(tmp_path, weeks, "--set=deploy/web:memoryLimit=512Mi", GATE, "--min-history=72h", code=3)
     assert "may be weekly" in answer
+
+
+@pytest.mark.slow
+@pytest.mark.shares_runs
+def test_a_short_recording_passes_a_cut_only_if_its_window_is_accepted(tmp_path):
+    weeks, cut = TwoWeeks().app("web", 0.2, pods=4), "--set=deploy/web:replicas=3"
+    short = {"window": HOUR, "with_levels": False}
+    assert "with --no-peak." in of_recording(tmp_path, weeks, cut, GATE, code=3, **short)
+    of_recording(tmp_path, weeks, cut, GATE, "--no-peak", **short)
+    of_recording(tmp_path, weeks, cut, GATE, window=HOUR)
+    assert of_recording(tmp_path, weeks, cut, **short).startswith("No harm found")
+
+
+@pytest.mark.slow
+@pytest.mark.usefixtures("coarse_runs")
+def test_a_gate_finds_the_usual_peak_beside_a_short_window(tmp_path):
+    weeks = TwoWeeks().app("web", on_weekdays(3.0, 0.2), scaler={"maxReplicas": 20}, limits={"cpu": "500m"})
+    answer = of_recording(tmp_path, weeks, "--set=hpa/web:max=2", "--history=1h", GATE, code=3)
+    assert answer.startswith("Harm")
+    assert "peak" in answer
+
+
+@pytest.mark.slow
+@pytest.mark.shares_runs
+def test_an_old_recording_passes_only_if_its_window_is_named(tmp_path):
+    weeks, growth = TwoWeeks().app("web", 0.2), "--set=deploy/web:replicas=3"
+    old = {"window": HOUR, "age": 8 * DAY}
+    blocked = of_recording(tmp_path, weeks, growth, GATE, code=3, **old)
+    assert blocked.startswith("Not evaluated: the recording is 8 days old")
+    end = re.search(r"--end (\S+Z)", blocked)[1]
+    of_recording(tmp_path, weeks, growth, GATE, "--end", end, **old)
+    of_recording(tmp_path, weeks, growth, "--fail-on=harm", **old)
+    of_recording(tmp_path, weeks, growth, GATE, window=HOUR, age=6 * DAY)
+    assert of_recording(tmp_path, weeks, "--set=deploy/web:cpu=99", GATE, code=3, **old).startswith("Harm")
+
+
+@pytest.mark.parametrize(("old", "new", "code"), [([reading(), ACCOUNT], [reading()], 3), ([SETTINGS], [SETTINGS], 0)])
+def test_an_old_recording_blocks_a_review_only_if_it_is_read(tmp_path, old, new, code):
+    weeks = TwoWeeks().app("api", 0.2)
+    answer = of_recording(tmp_path, weeks, *commit(tmp_path, old, new), GATE, code=code, window=HOUR, age=30 * DAY)
+    assert ("30 days old" in answer) == bool(code)
+
+
+@pytest.mark.slow
+@pytest.mark.shares_runs
+@pytest.mark.parametrize(
+    ("edit", "options", "met"),
+    [
+        ("replicas=3", [], None),
+        ("replicas=1", ["--no-peak"], ["caution"]),
+        ("replicas=1", [], ["not-evaluated"]),
+        ("cpu=99", [], ["harm", "caution"]),
+    ],
+)
+def test_failing_on_caution_fails_on_the_graver_verdicts_too(tmp_path, edit, options, met):
+    weeks = TwoWeeks().app("web", 0.2)
+    options = [f"--set=deploy/web:{edit}", "--fail-on=caution", "-ojson", *options]
+    answer = of_recording(tmp_path, weeks, *options, code=3 if met else 0, window=HOUR, with_levels=False)
+    assert (json.loads(answer).get("failedGate") or {}).get("conditions") == met
 
 
 @pytest.mark.slow
@@ -273,6 +333,9 @@ def test_taking_evidence_away_never_turns_a_failure_into_a_pass(tmp_path, seed):
         "series": ["--snapshot", weeks(lacks=series).write(tmp_path / "series.stowplan")],
         "days": ["--snapshot", weeks(days=rng.choice([2, 3, 8])).write(tmp_path / "days.stowplan")],
         "window": ["--snapshot", weeks().write(tmp_path / "window.stowplan", with_levels=False)],
+        "hours": ["--snapshot", whole, "--history=1h"],
+        "short": ["--snapshot", weeks().write(tmp_path / "short.stowplan", with_levels=False, window=HOUR)],
+        "old": ["--snapshot", weeks().write(tmp_path / "old.stowplan", age=rng.choice([8, 400]) * DAY)],
         "objects": ["--snapshot", whole, "--no-prometheus"],
         "nothing": [],
     }
@@ -280,6 +343,9 @@ def test_taking_evidence_away_never_turns_a_failure_into_a_pass(tmp_path, seed):
     for more, less in (
         ("whole", "series"),
         ("whole", "days"),
+        ("whole", "hours"),
+        ("whole", "old"),
+        ("window", "short"),
         ("days", "window"),
         ("window", "objects"),
         ("objects", "nothing"),
