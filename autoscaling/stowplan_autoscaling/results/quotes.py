@@ -11,9 +11,10 @@ import msgspec
 from msgspec.structs import replace
 
 from stowplan_autoscaling.inputs.config_maps import AUTOSCALER_STATUS
+from stowplan_autoscaling.inputs.keys import Key
 
 from .event_reasons import Weight, weight_of
-from .probe_messages import without_quotes
+from .message_phrases import without_quotes
 from .report import ClusterQuote, ReportPart
 
 MESSAGES_FILE: Final = "data/messages.json"
@@ -109,6 +110,7 @@ def read_messages(source: str) -> tuple[ClusterMessage, ...]:
 
 
 def _with_listed_phrases(message: ClusterMessage) -> ClusterMessage:
-    """Cut the message of a probe or a hook, which releases before 0.18.0 stored whole."""
+    """Cut a message that an earlier release may have stored whole."""
     quote = message.quote
-    return replace(message, quote=replace(quote, text=without_quotes(quote.reason, quote.text)))
+    kind = Key.parse(message.about[0]).kind if message.about else ""
+    return replace(message, quote=replace(quote, text=without_quotes(kind, quote.reason, quote.text)))

@@ -8,8 +8,10 @@ from collections.abc import Callable, Iterator
 from functools import partial
 from typing import Final
 
+from stowplan_autoscaling.fitting.events.event import short_text, text_in
 from stowplan_autoscaling.loading.dumps.fields import condition_of, container_statuses, seconds_of
 from stowplan_autoscaling.loading.owners import at, dig, entries
+from stowplan_autoscaling.results.message_phrases import without_quotes
 from stowplan_operator.api.call import Call
 from stowplan_operator.api.client import ApiClient
 from stowplan_operator.api.connection import Connection
@@ -103,7 +105,7 @@ def _hpa_notes(hpas: list[Object]) -> Notes:
         current, desired = status.get("currentReplicas", 0), status.get("desiredReplicas", 0)
         parts = [f"replicas {current}, desired {desired}, maximum {hpa['spec']['maxReplicas']}"]
         for condition in entries(status, "conditions"):
-            reason = condition.get("message") or condition.get("reason", "no reason")
+            reason = _message_of(_HPAS.kind, condition) or condition.get("reason", "no reason")
             parts.append(f"{condition['type']}={condition['status']} ({reason})")
         yield hpa["metadata"]["name"], "; ".join(parts)
 
@@ -112,7 +114,13 @@ def _event_notes(events: list[Object], since: float) -> Notes:
     for event in sorted(events, key=_last_seen, reverse=True):
         if _last_seen(event) >= since:
             about = at(event, "involvedObject")
-            yield f"{about.get('kind')} {about.get('name')}", f"{event.get('reason', '')}: {event.get('message', '')}"
+            kind = text_in(about, "kind")
+            yield f"{kind} {about.get('name')}", f"{event.get('reason', '')}: {_message_of(kind, event)}"
+
+
+def _message_of(kind: str, said: Object) -> str:
+    """Return as much of an Event or a condition as a snapshot would keep, because these lines reach a CI's log."""
+    return short_text(without_quotes(kind, text_in(said, "reason"), text_in(said, "message")))
 
 
 def _last_seen(event: Object) -> float:

@@ -15,6 +15,7 @@ CUT = "Liveness probe failed: command timed out: timed out after 1s"
         ("Unhealthy", 'Liveness probe failed: command timed out: "redis-cli -a made-up" timed out after 1s', CUT),
         ("Unhealthy", CUT, CUT),
         ("Unhealthy", "", ""),
+        ("FailedMount", "mount failed: -o pass=made-up", "mount failed"),
         ("FailedMount", 'secret "db" not found', 'secret "db" not found'),
     ],
 )

@@ -39,6 +39,7 @@ MESSAGES = (
     ("ProbeError", "Readiness probe error: HTTP probe failed with statuscode: 500\nbody: {}"),
     ("FailedPostStartHook", 'Exec lifecycle hook ([login {}]) for Container "app" in Pod "web" failed'),
     ("FailedPreStopHook", 'HTTP lifecycle hook (/quit/{}) for Container "app" in Pod "web" failed'),
+    ("FailedMount", "mount failed: exit status 32 Mounting arguments: -t cifs -o username=svc,pass={} //files/share"),
     ("FailedSync", 'failed to "StartContainer" for "app" with PostStartHookError: "{}"'),
     ("Failed", 'Error: unable to start container process: exec: "serve -p {}": executable file not found in $PATH'),
     ("Failed", 'Error: exec: "/bin/serve -p {0}": stat /bin/serve -p {0}: no such file or directory'),

@@ -280,7 +280,11 @@ def test_a_pod_that_has_ended_is_not_spoken_of(phase: str, pods: Pods) -> None:
     ("status", "said"),
     [
         (
-            {"containerStatuses": [{"state": {"waiting": {"reason": "ErrImagePull", "message": "no such image"}}}]},
+            {
+                "containerStatuses": [
+                    {"state": {"waiting": {"reason": "ErrImagePull", "message": "a:b@c no such image"}}}
+                ]
+            },
             "ErrImagePull: no such image",
         ),
         ({"containerStatuses": [{"state": {"waiting": {"reason": "CrashLoopBackOff"}}}]}, "CrashLoopBackOff"),

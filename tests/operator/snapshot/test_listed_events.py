@@ -35,10 +35,10 @@ def snapshot(monkeypatch, tmp_path):
             plural = url.partition("?")[0].rpartition("/")[2]
             if plural == "events":
                 clock.now += 1
-                page = {"metadata": {"continue": token}, "items": [event(POD, "Failed", PRIVATE, count=190)]}
-                return SimpleNamespace(status=status, data=json.dumps({"kind": "List", **page}).encode())
+                page = {"metadata": {"continue": token}, "items": [event(POD, "BackOff", PRIVATE, count=190)]}
+                return SimpleNamespace(status=status, headers={}, data=json.dumps({"kind": "List", **page}).encode())
             items = [value for value in OBJECTS if f"{value['kind'].lower()}s" == plural]
-            return SimpleNamespace(status=200, data=json.dumps({"kind": "List", "items": items}).encode())
+            return SimpleNamespace(status=200, headers={}, data=json.dumps({"kind": "List", "items": items}).encode())
 
         pool = SimpleNamespace(request=request, clear=lambda: None, connection_pool_kw={})
         monkeypatch.setattr("kubernetes.client.rest.RESTClientObject", lambda _: SimpleNamespace(pool_manager=pool))
@@ -64,7 +64,7 @@ def test_a_quote_is_in_the_terminal_json_and_report_but_not_in_markdown_or_a_sta
     assert "<b>zebrafish" not in page
     findings = json.loads(Path("out/comparison.json").read_text())["candidates"][0]["findings"]
     (quote,) = filter(None, [found.pop("quote") for found in findings])
-    assert quote["reason"] == "Failed"
+    assert quote["reason"] == "BackOff"
     assert quote["count"] == 190
     assert "zebrafish" in quote["text"]
     assert "zebrafish" not in json.dumps(findings)
@@ -78,7 +78,7 @@ def test_an_anonymized_snapshot_has_the_reason_and_no_text(snapshot):
     snapshot(anonymize=True)
     items = json.loads(Path("cluster.json").read_text())["items"]
     (pod,), (kept,) = ([value for value in items if value["kind"] == kind] for kind in ("Pod", "Event"))
-    assert kept["reason"] == "Failed"
+    assert kept["reason"] == "BackOff"
     assert kept["count"] == 190
     assert "message" not in kept
     assert kept["involvedObject"]["name"] == pod["metadata"]["name"] != POD["metadata"]["name"]
