@@ -12,16 +12,23 @@ from urllib.parse import urlencode
 
 import msgspec
 import urllib3
-from tenacity import Retrying, retry_if_exception_type, retry_if_result, stop_after_attempt, wait_exponential
+from tenacity import RetryCallState, Retrying, retry_if_exception_type, retry_if_result, wait_exponential
 
 from stowplan_autoscaling.loading.schema.kinds import ObjectKind
+from stowplan_autoscaling.results.message_phrases import without_urls
 from stowplan_autoscaling.text.one_line import one_line
+from stowplan_operator.api.call import Reply, reply_of
 from stowplan_operator.api.connection import Connection, ConnectionSettingsError
 
 PAGE_SIZE: Final = 500
 """One request lists this many objects, as with kubectl's --chunk-size."""
 
 _ATTEMPTS: Final = 4
+_THROTTLED_ATTEMPTS: Final = 11
+"""Like client-go, repeat a request ten times if its answers have a Retry-After."""
+_LONGEST_WAIT: Final = 300
+"""The pauses between the attempts of one request take at most this many seconds."""
+_BACKOFF: Final = wait_exponential(multiplier=0.25)
 _LONGEST_QUOTE: Final = 400
 _TIMEOUT: Final = urllib3.Timeout(connect=10, read=120)
 _TRANSIENT: Final = frozenset({429, 500, 502, 503, 504})
@@ -43,7 +50,7 @@ class UnlistedError(SnapshotError):
     """The API server answers with an error for this kind. `answer` quotes it."""
 
     def __init__(self, kind: ObjectKind, status: int, message: str) -> None:
-        self.answer = f"HTTP {status}: {one_line(message[:_LONGEST_QUOTE])}"
+        self.answer = f"HTTP {status}: {one_line(without_urls(message)[:_LONGEST_QUOTE])}"
         super().__init__(f"listing {kind.resource}: {self.answer}")
 
 
@@ -130,26 +137,37 @@ class Lister:
         raise failure or AbsentError
 
     def _serves(self, kind: ObjectKind, version: str) -> bool:
-        status, body = self._retried(f"/apis/{kind.api_version(version)}")
-        return status != HTTPStatus.NOT_FOUND and (status != HTTPStatus.OK or f'"{kind.plural}"'.encode() in body)
+        reply = self._retried(f"/apis/{kind.api_version(version)}")
+        if reply.status == HTTPStatus.OK:
+            return f'"{kind.plural}"'.encode() in reply.body
+        return reply.status != HTTPStatus.NOT_FOUND
 
     def _get(self, path: str, query: dict[str, str]) -> tuple[int, Page]:
-        status, body = self._retried(f"{path}?{urlencode(query)}")
+        reply = self._retried(f"{path}?{urlencode(query)}")
+        status = reply.status
         try:
-            return status, msgspec.json.decode(body, type=Page)
+            return status, msgspec.json.decode(reply.body, type=Page)
         except msgspec.DecodeError:
             if status == HTTPStatus.OK:
                 raise SnapshotError(f"{self._connection.server}: the answer to {path} is no Kubernetes list") from None
             return status, Page(kind="Status", message="the answer is no Kubernetes Status")
 
-    def _retried(self, target: str) -> tuple[int, bytes]:
+    def _retried(self, target: str) -> Reply:
         retrying = Retrying(
-            retry=retry_if_exception_type(_TransientError) | retry_if_result(lambda answer: answer[0] in _TRANSIENT),
-            stop=stop_after_attempt(_ATTEMPTS),
-            wait=wait_exponential(multiplier=0.25),
+            retry=retry_if_exception_type(_TransientError) | retry_if_result(lambda reply: reply.status in _TRANSIENT),
+            stop=self._gives_up,
+            wait=lambda state: _retry_after(state) or _BACKOFF(state),
             retry_error_callback=lambda state: state.outcome and state.outcome.result(),
         )
         return retrying(self._request, target)
+
+    def _gives_up(self, state: RetryCallState) -> bool:
+        """Return whether a request has had its attempts, or the next one would come too late."""
+        pause = _retry_after(state)
+        if self._deadline is not None and time.monotonic() + pause > self._deadline:
+            raise OutOfTimeError
+        attempts = _THROTTLED_ATTEMPTS if pause else _ATTEMPTS
+        return state.attempt_number >= attempts or state.idle_for + pause > _LONGEST_WAIT
 
     def _timeout(self) -> urllib3.Timeout:
         if self._deadline is None:
@@ -159,7 +177,7 @@ class Lister:
             raise OutOfTimeError
         return urllib3.Timeout(total=seconds_left)
 
-    def _request(self, target: str, *, was_refused: bool = False) -> tuple[int, bytes]:
+    def _request(self, target: str, *, was_refused: bool = False) -> Reply:
         server, timeout = self._connection.server, self._timeout()
         try:
             header = self._connection.renew(was_refused).header
@@ -177,4 +195,12 @@ class Lister:
             if not was_refused:
                 return self._request(target, was_refused=True)
             raise SnapshotError(f"{server}: the kubeconfig's credentials were refused (HTTP 401); log in again")
-        return answer.status, answer.data
+        return reply_of(answer.status, answer.data, answer.headers.get("Retry-After"))
+
+
+def _retry_after(state: RetryCallState) -> float:
+    """Return the seconds that the last answer asks to wait, or 0."""
+    if state.outcome is None or state.outcome.failed:
+        return 0.0
+    reply: Reply = state.outcome.result()
+    return reply.retry_after or 0.0

@@ -11,6 +11,7 @@ import requests
 from click.testing import CliRunner
 
 from stowplan_autoscaling.loading.schema.kinds import KINDS
+from stowplan_operator.api.call import reply_of
 from stowplan_operator.cli import cli
 from stowplan_operator.prometheus.client import _Adapter
 from stowplan_operator.snapshot.listing import Lister
@@ -69,9 +70,9 @@ class Servers:
     def _listed(self, target, forbidden):
         plural = target.path.rpartition("/")[2]
         if plural == forbidden or not target.query:
-            return 403, b'{"kind": "Status"}'
+            return reply_of(403, b'{"kind": "Status"}')
         items = [value for value in self._objects if f"{value['kind'].lower()}s" == plural]
-        return 200, json.dumps({"kind": "List", "items": items}).encode()
+        return reply_of(200, json.dumps({"kind": "List", "items": items}).encode())
 
 
 @pytest.fixture(scope="module")

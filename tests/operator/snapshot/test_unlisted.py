@@ -7,6 +7,7 @@ import pytest
 
 from stowplan_autoscaling.loading.schema.cluster_settings import ClusterSettings
 from stowplan_autoscaling.spec.gaps import NODES, Notices, applies
+from stowplan_operator.api.call import reply_of
 from stowplan_operator.snapshot.listing import Lister, SnapshotError
 from stowplan_operator.snapshot.writing import stream_snapshot
 
@@ -17,13 +18,13 @@ MESSAGE = 'conversion webhook failed: service "acme-webhook" not found'
 def snapshot(monkeypatch):
     """Return a function that takes a snapshot of an empty cluster in which the paths with some part fail."""
     monkeypatch.setattr("time.sleep", lambda _: None)
-    monkeypatch.setattr(Lister, "__init__", lambda *_: None)
+    monkeypatch.setattr(Lister, "__init__", lambda self, _: setattr(self, "_deadline", None))
     monkeypatch.setattr(Lister, "close", lambda _: None)
 
-    def take(failing, status=500, **options):
-        failure = status, json.dumps({"kind": "Status", "message": MESSAGE}).encode()
+    def take(failing, status=500, message=MESSAGE, **options):
+        failure = reply_of(status, json.dumps({"kind": "Status", "message": message}).encode())
         monkeypatch.setattr(
-            Lister, "_request", lambda _, path: failure if failing in path else (200, b'{"kind":"List"}')
+            Lister, "_request", lambda _, path: failure if failing in path else reply_of(200, b'{"kind":"List"}')
         )
         out, settings, notices = BytesIO(), ClusterSettings(), Notices()
         result = stream_snapshot(None, out, **options)
@@ -42,6 +43,11 @@ def test_it_is_a_gap_that_quotes_the_server_and_blocks_if_it_could_hide_harm(sna
     (warning,), (gap,) = snapshot(f"/{resource}?", status)
     assert all(resource in text and f"HTTP {status}: {MESSAGE}" in text for text in (warning, gap.reason))
     assert applies(gap, NODES) == blocks
+
+
+def test_the_url_of_a_webhook_is_masked(snapshot):
+    _, (gap,) = snapshot("/machinepools?", message='Post "https://hook.example/hunter2": EOF')
+    assert 'Post "https://***": EOF' in gap.reason
 
 
 def test_another_version_of_the_kind_is_read_if_that_needs_no_conversion(snapshot):
