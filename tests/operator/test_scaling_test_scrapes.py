@@ -6,6 +6,7 @@ import re
 import threading
 import time
 from http.server import BaseHTTPRequestHandler, ThreadingHTTPServer
+from types import SimpleNamespace
 
 import pytest
 
@@ -96,7 +97,11 @@ def test_one_missed_scrape_is_waited_for_and_two_or_a_long_silence_are_an_error(
 
 @pytest.mark.parametrize(
     ("query", "doubt"),
-    [("job:requests:sum", "recording rule"), ("rate(a) default 0", "standard PromQL"), ("kube_pod_info", "up series")],
+    [
+        ("job:requests:sum", "comes from a rule"),
+        ("rate(a) default 0", "standard PromQL"),
+        ("kube_pod_info", "up series"),
+    ],
 )
 def test_data_of_unknown_age_counts_with_a_doubt(query, doubt):
     found = freshness(query, store([], 0)[0])
@@ -106,9 +111,36 @@ def test_data_of_unknown_age_counts_with_a_doubt(query, doubt):
 
 @pytest.mark.parametrize("query", ['absent(ALERTS{alertname="KubeHpaMaxedOut"})', "ALERTS_FOR_STATE"])
 def test_an_alert_about_a_job_that_is_down_does_not_make_it_the_exporter_of_alerts(query):
-    found = freshness(query, store([0, 0], 37)[0])
+    down, _ = store([0, 0], 37)
+    found = freshness(query, lambda asked: [] if asked.startswith("topk") else down(asked))
     assert found.scraped == math.inf
-    assert "alerting rules" in found.doubts[0]
+    assert "comes from a rule" in found.doubts[0]
+
+
+@pytest.mark.parametrize("query", ["shop:replicas:sum", 'shop:replicas:sum{pod="gone"}', "ALERTS", "pushed_replicas"])
+@pytest.mark.parametrize(("last", "scraped"), [(990, -math.inf), (1020, -math.inf), (1050, 1020)])
+def test_a_metric_without_an_exporter_needs_two_samples_from_after_its_step_began(query, last, scraped):
+    clock = SimpleNamespace(now=1000)
+
+    def ask(asked):
+        if asked.startswith("group") or "gone" in asked:
+            return []
+        points = [(clock.now, last)] if asked.startswith("topk") else [(last - 30, 3), (last, 3)]
+        return [({"namespace": "shop"}, points)]
+
+    scrapes = Scrapes(Expectation(query=query), ask, clock=lambda: clock.now)
+    clock.now = last + 15
+    found = scrapes()
+    assert (found.scraped, found.doubts) == (scraped, [])
+    assert found.patience > 90
+
+
+def test_a_ceiling_sees_the_first_sample_of_an_alert():
+    clock = SimpleNamespace(now=1000)
+    ceiling = Expectation(query="count(ALERTS) or vector(0)", atMost=0, throughout="test")
+    scrapes = Scrapes(ceiling, lambda _: [({"alertname": "Down"}, [(1010, 1005)])], clock=lambda: clock.now)
+    clock.now = 1010
+    assert scrapes().scraped == 1005
 
 
 def test_a_target_that_is_scraped_every_four_minutes_is_not_down_in_between():
