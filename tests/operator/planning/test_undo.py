@@ -148,9 +148,19 @@ def test_a_record_without_its_files_has_no_conflict(undo_of):
 def test_an_added_object_is_deleted_only_while_it_has_the_fields_that_were_written(tmp_path):
     budget = built_in()[3]
     undo = manifest_undo(tmp_path, [], budget)
-    with_more = put(budget, ("spec", "unhealthyPodEvictionPolicy"), "AlwaysAllow")
-    report = report_of([with_more], undo)
+    synced = put(budget, ("metadata", "labels"), {"kustomize.toolkit.fluxcd.io/name": "apps", "team": "shop"})
+    report = report_of([synced], undo)
     assert (report.deletions, report.conflicts) == (("PodDisruptionBudget shop/web",), ())
+
+    owner = {"apiVersion": "example.com/v1", "kind": "Shop", "name": "main", "uid": "1", "controller": True}
+    for path, value, said in (
+        (("spec", "unhealthyPodEvictionPolicy"), "IfHealthyBudget", "unhealthyPodEvictionPolicy is IfHealthyBudget"),
+        (("metadata", "annotations"), {"meta.helm.sh/release-name": "shop"}, "belongs to Helm release shop"),
+        (("metadata", "ownerReferences"), [owner], "belongs to Shop main"),
+    ):
+        report = report_of([put(budget, path, value)], undo)
+        assert said in report.changed_since[0]
+        assert (report.deletions, report.conflicts) == ((), ("PodDisruptionBudget shop/web would be deleted",))
 
     adopted = put(budget, ("spec", "maxUnavailable"), "25%")
     report = report_of([adopted], undo)

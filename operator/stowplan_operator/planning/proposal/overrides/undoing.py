@@ -25,8 +25,10 @@ from stowplan_autoscaling.edits.undo import (
 from stowplan_autoscaling.inputs.keys import Key
 from stowplan_autoscaling.loading.changed_fields import SCHEDULER, changed_fields
 from stowplan_autoscaling.loading.owners import controller_in
+from stowplan_autoscaling.loading.workloads.managers import HELM, managers_of
 from stowplan_autoscaling.results.undo import UndoReport
 from stowplan_autoscaling.spec.errors import some_of
+from stowplan_operator.planning.proposal.server_fields import with_server_fields
 from stowplan_operator.resources.scheduler_profile import KIND as PROFILE_KIND
 
 from .editing import Editor
@@ -125,15 +127,17 @@ class Undo:
                 self._never_applied.append(f"no recorded one-off pod of {place} has the schedulerName {scheduler}")
 
     def _delete(self, editor: Editor, live: Object, record: ObjectRecord, *, is_scaled: bool) -> None:
-        """Delete an object that the change added, unless its fields were edited since."""
+        """Delete an object that the change added, unless it was edited or taken over since."""
         line = str(record.target)
         if record.manifest is None:
             line += ". This undo is from an earlier release, so later edits of the object cannot be seen"
         else:
             served = with_v1_target(live) if needs_v1_target(live, record.manifest) else live
-            edits = [leaf for leaf in edits_since(record.manifest, served) if leaf.keys != REPLICAS or not is_scaled]
-            if edits:
-                lines = [f"{leaf.shown} is {shown_field(leaf.new)}, not {shown_field(leaf.old)}" for leaf in edits]
+            written = with_server_fields(served, record.manifest)
+            edits = [leaf for leaf in edits_since(written, served) if leaf.keys != REPLICAS or not is_scaled]
+            lines = [f"{leaf.shown} is {shown_field(leaf.new)}, not {shown_field(leaf.old)}" for leaf in edits]
+            lines += _new_owners(record.manifest, live)
+            if lines:
                 self._changed_since.append(f"{record.target}: {some_of(lines, 2)}")
                 return
         editor.delete(live, self._source)
@@ -166,6 +170,16 @@ class Undo:
             self._changed_since.append(f"{record.target}: {_later_value(live, field)}")
         for field in found.tied:
             self._changed_since.append(f"{record.target}: {field.name} stays, since one of its bounds was edited")
+
+
+def _new_owners(manifest: Object, live: Object) -> list[str]:
+    """Return a line for each controller or Helm release that has taken over an added object.
+
+    Argo CD and Flux do not count, because they are how a change's own files reach the cluster.
+    """
+    earlier = {manager.kind for manager in managers_of(manifest)}
+    kinds = {HELM[1], controller_in(live).get("kind")} - earlier
+    return [f"it now belongs to {owner.kind} {owner.name}" for owner in managers_of(live) if owner.kind in kinds]
 
 
 def _later_value(live: Object, field: FieldEdit) -> str:
