@@ -60,12 +60,13 @@ def test_a_kwok_pool_grows_to_its_maximum_and_shrinks_to_its_minimum(bench, oper
 def test_a_pool_without_a_mode_only_recommends(bench, operator):
     MachineDeployment(bench.api, "idle", {"team": "idle"}).add_machine("idle-0")
     bench.pools.create("idle", nodeSelector={"team": "idle"})
-    removal = {"add": 0, "remove": 1, "nodes": ["idle-0"], "savingsPerHour": "0.20"}
+    removal = {"add": 0, "remove": 1, "nodes": ["idle-0"], "savingsPerHour": "0.20", "kept": []}
     bench.wait_figures(operator, "idle", nodes=1, desiredNodes=0, recommendation=removal)
     bench.wait(operator, "idle", Ready="True Recommending", Degraded="False")
     run(bench, "idle", 5)
     addition = {"add": 2, "remove": 0, "nodes": [], "savingsPerHour": "-0.40"}
-    bench.wait_figures(operator, "idle", nodes=1, pendingPods=3, recommendation=addition)
+    bench.wait_figures(operator, "idle", nodes=1, pendingPods=3)
+    operator.until(lambda: addition.items() <= bench.pools.status("idle")["recommendation"].items(), "it would add two")
     (node,) = sure(bench.api.request("GET", "/api/v1/nodes?labelSelector=team=idle"))["items"]
     assert all(each["manager"] != "stowplan" for each in node["metadata"]["managedFields"])
     run(bench, "idle", 0)

@@ -4,6 +4,9 @@ import pytest
 
 from pool_simulation.untidy import GPU, HOUR, MINUTE, TYPE, ZONE, ZONES, UntidyWorld
 from pool_simulation.world import AMOUNTS, SECOND
+from stowplan_operator.handlers.node_pools.status import pool_status
+from stowplan_operator.handlers.observed import observed
+from stowplan_operator.resources.node_pool import NodePoolStatus
 
 SMALL = {"labels": {TYPE: "m5.xlarge"}}
 LARGE = {"labels": {TYPE: "m5.4xlarge"}, "amounts": {"cpu": "16", "memory": "64Gi"}, "used": 16}
@@ -174,3 +177,30 @@ def test_a_taint_of_the_spot_nodes_is_not_expected_on_an_on_demand_node():
     world = advised([tainted, tainted, SMALL])
     world.workload("web", 1)
     assert figures_of(world).savings == pytest.approx(-0.192, rel=0.02)
+
+
+@pytest.mark.parametrize(
+    ("spec", "pod", "reason"),
+    [
+        ({}, {"nodeSelector": {"kubernetes.io/hostname": "first-2"}}, "its pods do not all fit on the nodes that stay"),
+        ({}, {"annotations": {"karpenter.sh/do-not-disrupt": "true"}}, "may not be evicted (DoNotDisrupt)"),
+        ({}, {"volumes": [{"name": "cache", "emptyDir": {}}]}, "may not be evicted (LocalStorageRequested)"),
+        ({"min": 2}, {}, "the pool would fall below spec.min"),
+        ({"disruption": {"consolidationPolicy": "WhenEmpty"}}, {}, "spec.disruption does not allow its removal"),
+    ],
+)
+def test_it_says_why_an_underused_node_stays(spec, pod, reason):
+    world = advised([SMALL | {"used": 3}, SMALL | {"used": 0}, SMALL | {"used": 0}], **spec)
+    world.workload("web", 1, 1, **pod)
+    world.place("web", "first-2")
+    world.run(MINUTE)
+    assert "not yet been unneeded" in world.report().figures.kept["first-1"]
+    # A blocked node is checked only every five minutes, and its reason must last in between.
+    for seconds in (11 * MINUTE, MINUTE):
+        world.run(seconds)
+        status = pool_status(observed({}), world.report(), world.now)
+        advice = NodePoolStatus.model_validate(status).recommendation
+        underused, well_used = advice.kept
+        assert (advice.nodes, underused.node, well_used.node) == (("first-1",), "first-2", "first-0")
+        assert underused.reason.endswith(reason)
+        assert "scaleDownUtilizationThreshold" in well_used.reason

@@ -184,6 +184,14 @@ def test_a_pending_pod_gets_one_node_from_the_pool_of_highest_priority():
     assert world.launched == ["kwok-high-0"]
 
 
+@both_modes
+def test_the_cost_of_a_growing_pool_has_its_starting_nodes(mode):
+    world = grown(mode, 2)
+    world.demand = 20
+    assert world.run(60, until=lambda: world.report().figures.starting == 3)
+    assert world.report().figures.cost == 5 * 0.5
+
+
 def test_recommend_weighs_instance_types_and_writes_nothing():
     world = World()
     large = {"name": "large", "capacity": {**AMOUNTS, "cpu": "8"}, "price": "0.8"}

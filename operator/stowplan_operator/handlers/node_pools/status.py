@@ -39,6 +39,7 @@ def _recommendation(figures: Figures) -> dict[str, Any]:
         "remove": len(figures.remove),
         "nodes": list(figures.remove[:LISTED_NODES]),
         "savingsPerHour": _money(figures.savings),
+        "kept": [{"node": name, "reason": reason} for name, reason in figures.kept.items()][:LISTED_NODES],
     }
 
 
