@@ -85,7 +85,7 @@ def test_a_failed_gate_is_degraded_while_the_old_profile_schedules_and_a_revert_
     world.config.commit({"stowplan/gated.yaml": example("gate/refused/profile.yaml")})
     synced(world, "Degraded")
     assert world.cluster.profiles.shows("packer", Accepted="False GateFailed")
-    assert world.cluster.status("packer")["lastGood"] == good
+    assert world.cluster.status("packer")["lastGood"].items() >= good.items()
     schedules(world, "packer", "gated")
     world.config.revert()
     synced(world, "Healthy")

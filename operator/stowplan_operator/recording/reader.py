@@ -20,10 +20,13 @@ from stowplan_autoscaling.fitting.lookback.reducing import LongHistory
 from stowplan_autoscaling.fitting.lookback.windows import history_since, usage_since
 from stowplan_autoscaling.fitting.output import duration, timestamp
 from stowplan_autoscaling.fitting.snapshot import Object
+from stowplan_autoscaling.inputs.config_maps import HELD_PROFILES
 from stowplan_autoscaling.inputs.errors import InputError, shown
 from stowplan_autoscaling.inputs.formats.sources import MAX_JSON_BYTES, limit_or
+from stowplan_autoscaling.loading.schedulers.running import with_snapshot_data
 from stowplan_autoscaling.spec.recording import Gap
 from stowplan_autoscaling.text.one_line import one_line
+from stowplan_operator.resources.running_spec import HELD_BACK
 from stowplan_operator.snapshot.writing import SnapshotResult
 
 from .contents import Days
@@ -79,7 +82,10 @@ class Recording:
             objects = msgspec.json.decode(self._read(CLUSTER), type=ObjectList).items
         if not all(isinstance(each.get("kind"), str) for each in objects):
             raise self._damaged(f"{CLUSTER}: an object has no kind")
-        return objects
+        # Recordings of 0.18.0 and earlier name these profiles only in their notes.
+        before, after = HELD_BACK.split("{}")
+        held = [note.removeprefix(before).removesuffix(after) for note in self._index.notes if note.endswith(after)]
+        return with_snapshot_data(objects, {HELD_PROFILES: held} if held else {})
 
     def listing(self) -> SnapshotResult:
         """Return what the snapshot lacks."""

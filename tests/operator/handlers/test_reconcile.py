@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import json
 from dataclasses import replace
 from typing import Any
 
@@ -120,6 +121,7 @@ def test_a_refused_edit_leaves_the_last_good_one_running_and_says_so() -> None:
         f"generation 1 is still running because generation 2 was rejected: {BAD_FIELD}"
     )
     assert cluster.status("dense")["lastGood"]["generation"] == 1
+    assert json.loads(cluster.status("dense")["lastGood"]["spec"]) == cluster.memory["uid-dense"].spec
 
 
 def test_a_rollback_reaches_the_hash_of_before() -> None:

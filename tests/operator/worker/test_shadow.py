@@ -193,6 +193,21 @@ def test_it_goes_on_counting_while_it_stays_the_same_and_begins_anew_when_it_cha
     assert figures(desk) == {}
 
 
+def test_it_counts_only_its_namespaces_and_begins_anew_when_they_change() -> None:
+    def only_in(*namespaces: str) -> MachineSettings:
+        shadow = profile("dense", Mode.SHADOW, shadow_namespaces=frozenset(namespaces))
+        return msgspec.structs.replace(packing(), profiles=(shadow, profile("stowplan")))
+
+    desk = Desk(small(), given=only_in("ci"))
+    bound_by_it(desk, other("p1"), "n1")
+    assert figures(desk) == {}
+    bound_by_it(desk, pod("build", "ci").req(cpu="100m").scheduler(REAL).build(), "n1")
+    desk.machine.reconfigure(only_in("ci"), desk.now)
+    assert figures(desk)["decided"] == 1
+    desk.machine.reconfigure(only_in("ci", "shop"), desk.now)
+    assert figures(desk) == {}
+
+
 def test_decisions_of_the_active_profiles_are_the_same_with_and_without_it() -> None:
     binds = []
     for shadow in (Mode.SHADOW, Mode.PAUSED):
