@@ -57,7 +57,7 @@ def follow(cluster, heading):
 
 def documented_profile(*left_out):
     """Return the example profile with the lines that the page adds, without some fields of its spec."""
-    (added,) = re.findall(r"```yaml\n(.*?)```", (REPOSITORY / "docs/adopt.md").read_text(), re.DOTALL)
+    added, _ = re.findall(r"```yaml\n(.*?)```", (REPOSITORY / "docs/adopt.md").read_text(), re.DOTALL)
     profile = yaml.safe_load(Path(PACK).read_text() + added)
     for field in left_out:
         del profile["spec"][field]
@@ -229,7 +229,9 @@ def test_deployed_workers_outlive_the_operator_and_the_way_out_needs_neither(clu
     spec = {"schedule": "0 3 * * *", "suspend": True, "jobTemplate": {"spec": job}}
     metadata = {"name": "nightly", "namespace": "shop"}
     sure(cluster.api.create({"apiVersion": "batch/v1", "kind": "CronJob", "metadata": metadata, "spec": spec}))
-    printed = follow(cluster, "Back out")
+    way_out = commands_of("Back out")
+    commands = [*way_out[2:5], *commands_of("Back out without a worker"), *way_out[7:]]
+    printed = "".join(cluster.kubectl(*command) for command in commands)
     workloads = re.findall(r"^(?:Deployment|CronJob) shop/(.*)", printed, re.MULTILINE)
     assert sorted(workloads) == ["idle", "nightly", "web"]
     assert re.search(r"^shop +stranded-\S+ +ReplicaSet$", printed, re.MULTILINE)
