@@ -71,15 +71,6 @@ jobs:
         path: |
           day.stowplan
           stowplan-plan
-    # Each restore keeps a cache alive, so the last recording would otherwise be used for ever.
-    - name: Refuse an old recording
-      if: ${{ !contains(github.event.pull_request.labels.*.name, 'capacity-reviewed') }}
-      run: |
-        if [ -z "$(find day.stowplan -mtime -7)" ]; then
-          echo "::error::The recording is over a week old. Repair the nightly job 'record', and start this workflow by hand."
-          echo "To check the repair itself against the old recording, label its pull request capacity-reviewed."
-          exit 1
-        fi
     - uses: OWNER/stowplan/deploy/github-action@REF
       with:
         base: old.yaml

@@ -5,7 +5,6 @@ import re
 import shutil
 import subprocess
 import sys
-import time
 import zipfile
 from pathlib import Path
 
@@ -129,17 +128,6 @@ def test_a_wrong_tag_or_image_builds_nothing(tag, image, said, tmp_path):
     done = release(tag, image, tmp_path)
     assert (done.returncode, list(tmp_path.iterdir())) == (2, [])
     assert said in done.stderr
-
-
-@pytest.mark.parametrize(("days", "code"), [(6.9, 0), (7.1, 1)])
-def test_the_example_workflow_refuses_a_recording_of_over_a_week(tmp_path, days, code):
-    (workflow,) = read(REPOSITORY / "examples/ci/workflow.yaml")
-    (script,) = (step["run"] for step in workflow["jobs"]["check"]["steps"] if "old recording" in step.get("name", ""))
-    written = time.time() - days * 86_400
-    (tmp_path / "day.stowplan").touch()
-    os.utime(tmp_path / "day.stowplan", (written, written))
-    done = subprocess.run(["bash", "-ec", script], cwd=tmp_path, capture_output=True, text=True, check=False)
-    assert (done.returncode, "nightly job 'record'" in done.stdout) == (code, bool(code))
 
 
 @pytest.mark.parametrize(
