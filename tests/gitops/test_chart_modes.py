@@ -53,6 +53,12 @@ def test_a_mode_adds_its_own_permissions_as_its_kustomize_components_do(values, 
     assert lint(objects.values()) == []
 
 
+@pytest.mark.parametrize("values", [{}, {"allowNewQueries": True}])
+def test_new_queries_need_a_value_of_their_own(values):
+    objects = rendered({**SMALL, "simulations": {"live": {**ON, **values}}})
+    assert ("--simulation-allow-new-queries" in flags(objects)) == bool(values)
+
+
 def test_without_a_scheduler_only_stowplans_resources_and_events_are_written_outside_its_namespace():
     objects = rendered({**SMALL, "workers": {"runtime": "none"}, "simulations": {"live": ON}})
     granted = grants(objects.values(), "stowplan-operator")

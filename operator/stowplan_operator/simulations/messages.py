@@ -56,6 +56,7 @@ class Live(msgspec.Struct, frozen=True, kw_only=True):
     secret: dict[str, str] = {}
     """The keys of the Secret for this Prometheus. They take precedence over `token` and `ca`."""
     labels: dict[str, str] = {}
+    allows_new_queries: bool = False
     profiles: list[dict[str, Any]] = []
 
 

@@ -290,6 +290,12 @@ def test_the_operator_s_cluster_labels_apply_whatever_a_simulation_adds():
     assert [run.allowance.live.labels for run in cluster.work.runs] == [{"env": "a", "cluster": "b"}]
 
 
+@pytest.mark.parametrize("settings", [{}, {"allow_new_queries": True}])
+def test_a_run_may_use_new_queries_only_if_the_operator_allows_them(settings):
+    cluster = Gated(PACK, {"run": {"live": {}}}, live=True, **settings)
+    assert [run.allowance.live.allows_new_queries for run in cluster.work.runs] == [bool(settings)]
+
+
 def test_a_simulation_that_will_be_tried_again_does_not_expire():
     cluster = Gated(PACK, {"run": {}, "ttlSecondsAfterFinished": 60})
     cluster.finish(DOWN)

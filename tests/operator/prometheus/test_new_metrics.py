@@ -6,6 +6,7 @@ from dataclasses import replace
 import numpy as np
 import pytest
 
+from stowplan_operator.prometheus import Client
 from stowplan_operator.simulations import live, running
 from stowplan_operator.simulations.messages import Live, Request
 from support.commands import invoke
@@ -185,14 +186,14 @@ def test_a_count_in_place_of_the_arrivals_per_second_is_no_pass(sources, tmp_pat
     assert answer("rate(jobs_total[1m])").startswith("Harm:")
 
 
-def ask_operator(sources, tmp_path, monkeypatch, change):
+def ask_operator(sources, tmp_path, monkeypatch, change, **allowed):
     dump, url, _ = sources
     live_sources = live.live_sources
     monkeypatch.setattr(live, "load_connection", lambda *_: None)
     monkeypatch.setattr(live, "latest_end", lambda: START + LENGTH)
     monkeypatch.setattr(live, "live_sources", lambda *given: replace(live_sources(*given), snapshot=str(dump)))
     spec = {"duration": "30m", "seeds": 1, "change": change}
-    source = Live(prometheus_url=url, labels={"cluster": "prod"})
+    source = Live(prometheus_url=url, labels={"cluster": "prod"}, **allowed)
     return running.run_request(Request(name="x", spec=spec, seconds=0, memory=0, live=source), tmp_path / "run")
 
 
@@ -207,6 +208,46 @@ def test_the_operator_reads_no_other_cluster_through_an_annotation(sources, tmp_
     change = {"manifests": manifest("mailer", trigger, JOBS)}
     if is_in_base:
         change["base"] = manifest("mailer", rabbitmq("mail"), JOBS)
-    outcome = ask_operator(sources, tmp_path, monkeypatch, change)
+    outcome = ask_operator(sources, tmp_path, monkeypatch, change, allows_new_queries=True)
     assert outcome.message.startswith("Not evaluated")
     assert "messageWait" not in str(outcome.summary)
+
+
+ANNOTATED = json.dumps(
+    {
+        "apiVersion": "keda.sh/v1alpha1",
+        "kind": "ScaledObject",
+        "metadata": {"name": "mailer", "namespace": "shop", "annotations": JOBS},
+        "spec": {"maxReplicaCount": 5},
+    }
+)
+
+
+@pytest.mark.parametrize(
+    "change",
+    [
+        {"manifests": manifest("api", promql(RATE))},
+        {"manifests": manifest("worker", REDIS, JOBS)},
+        {"manifests": manifest("mailer", rabbitmq("mail", value="40"), JOBS)},
+        {
+            "base": manifest("mailer", rabbitmq("mail"), JOBS),
+            "manifests": manifest("mailer", rabbitmq("mail", value="40"), JOBS),
+        },
+        {"patches": ANNOTATED},
+    ],
+    ids=["trigger", "new annotated trigger", "annotation", "base", "patch"],
+)
+def test_by_default_the_operator_runs_no_query_of_a_change(sources, tmp_path, monkeypatch, change):
+    asked, over = [], Client.over
+    monkeypatch.setattr(Client, "over", lambda client, query, *rest: asked.append(query) or over(client, query, *rest))
+    outcome = ask_operator(sources, tmp_path, monkeypatch, change)
+    assert asked
+    assert not any("\n)" in query for query in asked), "only the sum around a team's query has a line break"
+    assert outcome.message.startswith("Not evaluated")
+    assert "simulations.live.allowNewQueries" in outcome.summary["findings"][0]["message"]
+
+
+def test_the_operator_replays_a_new_query_if_that_is_allowed(sources, tmp_path, monkeypatch):
+    change = {"manifests": manifest("api", promql(RATE))}
+    outcome = ask_operator(sources, tmp_path, monkeypatch, change, allows_new_queries=True)
+    assert outcome.message.startswith("No harm found")

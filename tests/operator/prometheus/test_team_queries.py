@@ -67,6 +67,16 @@ def test_a_trigger_never_runs_as_written_in_a_shared_store():
     assert store.asked == ['sum(jobs{cluster="prod"}\n)', 'count(jobs{cluster="prod"}\n)']
 
 
+def test_only_the_annotations_of_live_objects_run_unless_new_queries_are_allowed():
+    store = Store()
+    change = ChangeQueries([], frozenset({"jobs"}), confines_annotations=True, allows_new_queries=False)
+    reader = TeamQueries(store, {}, 0, change)
+    assert facts(reader.of_trigger({"rate": "sales"})) == ["not_allowed"]
+    assert facts(reader.of_annotations({"arrivals": "sales", "backlog": "jobs"})) == ["not_allowed"]
+    assert facts(reader.of_annotations({"backlog": "jobs"})) == ["backlog"]
+    assert store.asked == ["sum(jobs\n)"]
+
+
 def test_twenty_queries_run_for_one_question():
     store = Store()
     reader = teams(store, labels={})

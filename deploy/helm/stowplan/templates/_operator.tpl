@@ -94,6 +94,7 @@
 {{- $args = append $args (printf "--simulation-prometheus-secret=%s" $mount.mountPath) }}
 {{- end }}
 {{- range $name, $value := $values.simulations.live.clusterLabels }}{{ $args = append $args (printf "--simulation-cluster-label=%s=%s" $name $value) }}{{ end }}
+{{- if $values.simulations.live.allowNewQueries }}{{ $args = append $args "--simulation-allow-new-queries" }}{{ end }}
 {{- range $values.simulations.daskAddresses }}{{ $args = append $args (printf "--simulation-dask=%s" .) }}{{ end }}
 {{- with $values.simulations.maxTime }}{{ $args = append $args (printf "--simulation-max-time=%s" .) }}{{ end }}
 {{- with include "stowplan.runMemory" $values }}{{ $args = append $args (printf "--simulation-max-memory=%s" .) }}{{ end }}

@@ -50,6 +50,11 @@ _OPTIONS: Final = (
         "--simulation-cluster-label", multiple=True, callback=labels, metavar="LABEL=VALUE",
         help="Limits every live Simulation to this cluster's series in a shared store; may be repeated.",
     ),
+    click.option(
+        "--simulation-allow-new-queries", is_flag=True,
+        help="Run the PromQL of a change's new triggers and queue annotations. The author of a Simulation can then "
+        "learn the sum of any query.",
+    ),
     click.option("--simulation-prometheus-token-file", type=_FILE, help="A bearer token for the first Prometheus."),
     click.option("--simulation-prometheus-ca", type=_FILE, help="CA certificates (PEM) for the first Prometheus."),
     click.option(

@@ -39,6 +39,7 @@ class SimulationSettings:
     live: bool = False
     prometheus: tuple[str, ...] = ()
     cluster_labels: Mapping[str, str] = field(default_factory=dict)
+    allow_new_queries: bool = False
     prometheus_token_file: str | None = None
     prometheus_ca_file: str | None = None
     prometheus_secret: str | None = None
@@ -122,4 +123,5 @@ def _live(spec: LiveSpec, settings: SimulationSettings, *, is_job: bool) -> Live
         context=None if is_job else settings.context,
         prometheus_url=next(iter(allowed), ""),
         labels={**spec.cluster_labels, **settings.cluster_labels},
+        allows_new_queries=settings.allow_new_queries,
     )
