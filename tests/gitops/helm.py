@@ -49,7 +49,16 @@ def kustomized(directory):
 
 
 def as_of_the_chart(objects):
-    """Give a kustomization's objects the chart's two differences, in place: no Namespace, and DNS to any address."""
+    """Give a kustomization's objects the chart's differences, in place: no Namespace, and DNS to any address.
+
+    The chart protects its CRDs only with crds.keep, and then by Helm's annotation in place of that of Flux.
+    """
+    for each in objects.values():
+        if each["kind"] == "CustomResourceDefinition":
+            annotations = each["metadata"]["annotations"]
+            del annotations["kustomize.toolkit.fluxcd.io/prune"]
+            if "helm.sh/resource-policy" not in annotations:
+                del each["metadata"]["annotations"]
     del objects["Namespace stowplan-system"]
     objects[POLICY]["spec"]["egress"].append(DNS_ANYWHERE)
     return objects

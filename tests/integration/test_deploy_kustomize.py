@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import os
 import re
 import shutil
 from collections.abc import Iterator
@@ -234,12 +235,34 @@ def test_requests_of_our_accounts_get_their_own_levels_of_priority(
                 assert answer.headers["X-Kubernetes-PF-FlowSchema-UID"] == schemas[schema]["metadata"]["uid"], path
 
 
-def test_removing_it_leaves_nothing_behind(applied: dict[str, str], kubectl: Kubectl, separate: str) -> None:
+def test_the_manual_uninstalls_all_but_the_crds_and_the_namespace(
+    applied: dict[str, str], kubectl: Kubectl, separate: str, repository: Path, tmp_path: Path
+) -> None:
     """Also after a change to the other way of running workers, in which the operator cannot change pods."""
     kubectl("apply", "--server-side", "--force-conflicts", "--kustomize", separate)
     operator = f"system:serviceaccount:{OWN_NAMESPACE}:stowplan-operator"
     kubectl("--namespace", OWN_NAMESPACE, "delete", "rolebinding,clusterrolebinding", "stowplan-child-workers")
     assert kubectl.run("auth", "can-i", "delete", "pods", "--as", operator).stdout.strip() == "no"
-    # The Namespace goes first, and its controller may remove an object before kubectl reaches it.
-    kubectl("delete", "--kustomize", separate, "--ignore-not-found", "--timeout=50s")
+    components = sorted((repository / "deploy/kustomize/components").iterdir())
+    overlay = {
+        "resources": [os.path.relpath(separate, tmp_path)],
+        "components": [os.path.relpath(component, tmp_path) for component in components],
+    }
+    (tmp_path / "kustomization.yaml").write_text(yaml.safe_dump(overlay), encoding="utf-8")
+    kubectl("apply", "--server-side", "--force-conflicts", "--kustomize", str(tmp_path))
+    kubectl("apply", "--kustomize", str(repository / "deploy/kustomize/review"))
+    kubectl("--namespace", OWN_NAMESPACE, "create", "secret", "generic", "prometheus")
+
+    section = (repository / "docs/deploy.md").read_text(encoding="utf-8").partition("<!-- uninstall -->\n```sh\n")[2]
+    kubectl(*section.partition("```")[0].replace("\\\n", " ").split()[1:])
+    left = kubectl.get("--kustomize", str(tmp_path), "--ignore-not-found")["items"]
+    assert sorted(each["kind"] for each in left) == [*["CustomResourceDefinition"] * 3, "Namespace"]
+    assert not any("deletionTimestamp" in each["metadata"] for each in left)
+    for each in left:
+        assert each["metadata"]["annotations"]["argocd.argoproj.io/sync-options"] == "Delete=false,Prune=false"
+        assert each["metadata"]["annotations"]["kustomize.toolkit.fluxcd.io/prune"] == "disabled"
+    assert len(kubectl.get("--namespace", OWN_NAMESPACE, "simulation/nightly", "secret/prometheus")["items"]) == 2
+
+    for command in re.findall(r"^    kubectl (delete .*)", section.partition("\n## ")[0], re.MULTILINE):
+        kubectl(*command.split(), "--timeout=50s")
     assert objects(kubectl) == {}
