@@ -63,7 +63,7 @@ def _is_open(sync: Sync, edit: ObjectEdit, record: ChangeRecord) -> bool:
     if depends_on_cluster(record):
         return needs_webhooks(record)
     if edit.old and is_checked_only_as_immutable(record):
-        return not takes_any_update(edit.old, edit.latest)
+        return not (takes_any_update(edit.old, edit.latest) or sync.is_forced_by_kustomization(edit.latest))
     return not _is_satisfied(sync, edit.latest, record.leaf)
 
 

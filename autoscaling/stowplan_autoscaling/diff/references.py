@@ -17,11 +17,16 @@ from .packaged import unfolded
 _KIND_BY_FIELD: Final = {
     **dict.fromkeys(("configMap", "configMapRef", "configMapKeyRef", "configMapTargetRef"), "ConfigMap"),
     **dict.fromkeys(("secret", "secretRef", "secretKeyRef", "secretTargetRef", "imagePullSecrets"), "Secret"),
-    **dict.fromkeys(("tls", "certificateRefs"), "Secret"),
+    **dict.fromkeys(("tls", "certificateRefs", "nodePublishSecretRef"), "Secret"),
     **dict.fromkeys(("service", "services", "backendRefs", "to", "alternateBackends"), "Service"),
     "authenticationRef": "TriggerAuthentication",
 }
-_REFERRERS: Final = ("ScaledObject", "TriggerAuthentication", "Ingress", "Route")
+_KIND_BY_NAME_FIELD: Final = {
+    **dict.fromkeys(("credentialName", "credentialNames"), "Secret"),
+    "secretProviderClass": "SecretProviderClass",
+}
+"""These fields hold only the name."""
+_REFERRERS: Final = ("ScaledObject", "TriggerAuthentication", "Ingress", "Route", "ListenerSet", "DestinationRule")
 """The kinds that end like this have those fields in their spec. Workloads and webhooks have them too."""
 _ENDS_THE_NEED: Final = {"optional": True, "enabled": False, "failurePolicy": "Ignore", "weight": 0}
 """One of these settings, in a reference or above it, makes its object dispensable."""
@@ -35,7 +40,7 @@ _MADE_SECRETS: Final[Mapping[str, str]] = {
     "Certificate": "spec.secretName",
     "ClusterExternalSecret": "spec.externalSecretSpec.target.name",
     "ExternalSecret": "spec.target.name",
-    "Gateway": "spec.listeners.tls.certificateRefs.name",
+    **dict.fromkeys(("Gateway", "ListenerSet", "XListenerSet"), "spec.listeners.tls.certificateRefs.name"),
     "Ingress": "spec.tls.secretName",
     "OnePasswordItem": "metadata.name",
     "SealedSecret": "metadata.name",
@@ -85,17 +90,20 @@ def needs_of_webhooks(webhooks: list[Object]) -> list[Need]:
     return list(_in_fields(webhooks, "", ""))
 
 
-def secrets_made_by(value: Object) -> list[Key]:
-    """Return the Secrets that a controller makes from a manifest."""
+def objects_made_by(value: Object) -> list[Key]:
+    """Return the Secrets that a controller makes from a manifest. An ExternalSecret can make another kind."""
     kind, namespace, name = written_key(value)
     if kind not in _MADE_SECRETS or creation_policy(value) in {"Merge", "None"}:
         return []
-    if kind in {"Ingress", "Gateway"} and _ISSUERS.isdisjoint(at(value, "metadata", "annotations")):
+    if kind.endswith(("Ingress", "Gateway", "ListenerSet")) and _ISSUERS.isdisjoint(
+        at(value, "metadata", "annotations")
+    ):
         return []
     names = list(_texts_at(value, _MADE_SECRETS[kind].split(".")))
     if kind.endswith("ExternalSecret") and not names:
         names = [str(dig(value, "spec", "externalSecretName") or name)]
-    return [Key("Secret", namespace, made) for made in names]
+    made_kind = str(dig(_target_of(value), "manifest", "kind") or "Secret")
+    return [Key(made_kind, namespace, made) for made in names]
 
 
 def recording_rules_in(value: Object) -> list[Key]:
@@ -107,8 +115,11 @@ def recording_rules_in(value: Object) -> list[Key]:
 
 def creation_policy(value: Object) -> str:
     """Return how an ExternalSecret treats its Secret."""
-    spec = at(value, "spec", "externalSecretSpec") or at(value, "spec")
-    return str(dig(spec, "target", "creationPolicy") or "Owner")
+    return str(_target_of(value).get("creationPolicy") or "Owner")
+
+
+def _target_of(value: Object) -> Object:
+    return at(value, "spec", "externalSecretSpec", "target") or at(value, "spec", "target")
 
 
 def keys_given_by(value: Object) -> set[str] | None:
@@ -157,6 +168,11 @@ def _in_fields(part: Any, field: str, namespace: str) -> Iterator[Need]:
             yield from (Need(Key(_RECORDING_RULE, "", metric)) for metric in _METRIC_NAME.findall(query))
         for key, inner in part.items():
             yield from _in_fields(inner, key, namespace)
+    elif isinstance(part, str) and field in _KIND_BY_NAME_FIELD:
+        yield Need(Key(_KIND_BY_NAME_FIELD[field], namespace, part))
+        if field.startswith("credential"):
+            # Istio looks in the namespace of the gateway's pods, which the manifest does not show.
+            yield Need(Key("Secret", "", part))
 
 
 def _in_values(part: Any, field: str, namespace: str) -> Iterator[Need]:
@@ -176,7 +192,7 @@ def _in_values(part: Any, field: str, namespace: str) -> Iterator[Need]:
             words = f"{field} {stated_kind if key == 'name' else ''} {key}".lower()
             # Values do not show whether any pod gets a pull secret.
             if key not in _NO_NAMES and "pull" not in words:
-                kinds = [kind for kind in ("ConfigMap", "Secret") if kind.lower() in words]
+                kinds = [kind for kind in ("ConfigMap", "Secret", "SecretProviderClass") if kind.lower() in words]
                 its_namespace = str(part.get("namespace") or namespace)
                 yield from (Need(Key(kind, its_namespace, name)) for kind in kinds for name in _texts_at(inner, []))
             yield from _in_values(inner, str(key), namespace)

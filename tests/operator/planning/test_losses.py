@@ -15,6 +15,7 @@ from support.syncs import bound_claim, in_git, manifest, reading, webhooks
 
 HARM, PASS = "harm", "pass"
 NO_PRUNING = {"argocd.argoproj.io/sync-options": "Prune=false"}
+ARGO_SPARES = NO_PRUNING | {"argocd.argoproj.io/tracking-id": "shop:/Namespace:/shop"}
 HELM_KEEPS = {"helm.sh/resource-policy": "keep"}
 OF_HELM = {"meta.helm.sh/release-name": "shop"}
 SETTINGS = manifest("ConfigMap", "settings", data={"mode": "fast", "level": "3"})
@@ -101,6 +102,16 @@ def live(value):
         (KEYS, route("Ingress", "networking.k8s.io/v1", tls=TLS)),
         (KEYS, route("IngressRoute", "traefik.io/v1alpha1", tls=TLS[0])),
         (KEYS, GATEWAY),
+        (KEYS, GATEWAY | {"kind": "ListenerSet"}),
+        (KEYS, route("Gateway", "networking.istio.io/v1", servers=[{"tls": {"credentialName": "keys"}}])),
+        (KEYS, manifest("Gateway", "web", "networking.istio.io/v1", "other", spec={
+            "servers": [{"tls": {"credentialNames": ["keys"]}}],
+        })),
+        (KEYS, route("DestinationRule", "networking.istio.io/v1", trafficPolicy={"tls": {"credentialName": "keys"}})),
+        (KEYS, reading(volume={"csi": {"nodePublishSecretRef": {"name": "keys"}}})),
+        (manifest("SecretProviderClass", "keys", "secrets-store.csi.x-k8s.io/v1"), reading(volume={
+            "csi": {"volumeAttributes": {"secretProviderClass": "keys"}},
+        })),
         (KEYS, release(ingress={"tls": TLS})),
         (SERVICE, route("Ingress", "networking.k8s.io/v1", defaultBackend={"service": {"name": "web"}})),
         (SERVICE, route("HTTPRoute", "gateway.networking.k8s.io/v1", rules=[{"backendRefs": [{"name": "web"}]}])),
@@ -130,6 +141,7 @@ def test_an_object_that_is_still_needed_may_go_only_with_its_referrer(deleted, r
         (KEYS, annotated(route("Ingress", "networking.k8s.io/v1", tls=TLS), ISSUED)),
         (KEYS, release(ingress={"annotations": "cert-manager.io/issuer: public\n", "tls": TLS})),
         (KEYS, annotated(GATEWAY, ISSUED)),
+        (KEYS, annotated(GATEWAY | {"kind": "ListenerSet"}, ISSUED)),
         (KEYS, kustomization(postBuild={"substituteFrom": [{"kind": "Secret", "name": "keys", "optional": True}]})),
         (KEYS, kustomization(patches=[{"target": {"kind": "Secret", "name": "keys"}}])),
         (KEYS, manifest("ServiceAccount", "web", secrets=[{"name": "keys"}])),
@@ -203,11 +215,19 @@ def test_a_reference_must_follow_the_suffix_of_kustomize():
         ([everywhere(name="keys")], [], "object-removed"),
         ([external_secret()], [], "object-removed"),
         ([external_secret(creationPolicy="Orphan")], [], PASS),
+        ([external_secret(creationPolicy="CreateOrMerge")], [], PASS),
+        ([external_secret(manifest={"kind": "ConfigMap"})], [], PASS),
         ([external_secret(name="keys")], [external_secret(name="other")], HARM),
     ],
 )
 def test_a_maker_stands_for_its_secret(old, new, expected):
     assert outcome([*old, READS_KEYS], [*new, READS_KEYS]) == expected
+
+
+def test_an_external_secret_stands_for_the_config_map_that_it_makes():
+    web, maker = reading(volume=MOUNT), external_secret(name="settings", manifest={"kind": "ConfigMap"})
+    assert outcome([maker, web], [web]) == "object-removed"
+    assert outcome([SETTINGS, web], [maker, web]) == PASS
 
 
 @pytest.mark.parametrize(
@@ -240,8 +260,7 @@ def test_a_webhook_needs_a_service_that_git_or_the_cluster_has():
         (bound_claim("data"), "data-deleted"),
         (bound_claim("data")[:1], "data-deleted"),
         (bound_claim("data", "Retain"), PASS),
-        (bound_claim("data", annotations=NO_PRUNING), PASS),
-        (bound_claim("data", annotations={"kustomize.toolkit.fluxcd.io/prune": "disabled"}), PASS),
+        (bound_claim("data", annotations=ARGO_SPARES), PASS),
         (bound_claim("data", annotations=HELM_KEEPS | OF_HELM), PASS),
         (bound_claim("data", annotations=HELM_KEEPS), "data-deleted"),
         (bound_claim("data", ownerReferences=[{"apiVersion": "v1", "kind": "Pod", "name": "a", "uid": "1"}]), PASS),
@@ -259,9 +278,9 @@ def test_a_volume_is_not_retained_if_the_same_sync_changes_its_policy():
 
 
 def test_no_exemption_of_a_claim_outlives_its_namespace_or_its_release():
-    claim = bound_claim("data", annotations=NO_PRUNING)
+    claim = bound_claim("data", annotations=ARGO_SPARES)
     assert outcome([NAMESPACE], [], claim) == "data-deleted"
-    assert outcome([annotated(NAMESPACE, NO_PRUNING)], [], claim) == PASS
+    assert outcome([annotated(NAMESPACE, ARGO_SPARES)], [], claim) == PASS
     assert outcome([], [], claim, [ObjectEdit("", in_git(claim[0]), None)]) == "data-deleted"
 
 
@@ -407,7 +426,9 @@ def test_a_deleted_definition_takes_its_objects_with_it():
     pooler["metadata"]["ownerReferences"] = [owner]
     assert outcome([definition], [], [pooler]) == "object-removed"
     assert outcome([definition, NAMESPACE], [], [pooler]) == PASS
-    assert outcome([annotated(definition, NO_PRUNING)], [], cluster) == PASS
+    spared = annotated(definition, ARGO_SPARES)
+    assert outcome([spared], [], cluster) == outcome([spared], [], [*cluster, live(spared)]) == PASS
+    assert outcome([annotated(definition, NO_PRUNING)], [], cluster) == "object-removed"
     assert outcome([definition], [manifest("Cluster", "fleet", "cluster.x-k8s.io/v1beta2")]) == PASS
 
 

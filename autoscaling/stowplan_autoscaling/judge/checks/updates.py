@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Iterator
-from typing import TYPE_CHECKING
+from typing import TYPE_CHECKING, Final
 
 from stowplan_autoscaling.diff.sync import refusal_of, takes_any_update
 from stowplan_autoscaling.edits.edit import Object, written_key
@@ -15,6 +15,8 @@ from .failures import failed_check
 
 if TYPE_CHECKING:
     from stowplan_autoscaling.loading.load import LoadedSimulation
+
+_RULE_BY_KIND: Final = {"StatefulSet": "immutable-stateful-set", "PersistentVolumeClaim": "immutable-claim"}
 
 
 def refused_updates(before: LoadedSimulation, after: LoadedSimulation) -> Iterator[StaticFinding]:
@@ -33,5 +35,5 @@ def refused_update(live: Object, new: Object, candidate: str, name: str = "") ->
     """Return a finding if the API server would refuse to update a stored object in place."""
     if takes_any_update(live, new) or not (refusal := refusal_of(live, new)):
         return None
-    rule = "immutable-stateful-set" if live["kind"] == "StatefulSet" else "immutable"
+    rule = _RULE_BY_KIND.get(live["kind"], "immutable")
     return failed_check(candidate, "apply", name or str(written_key(live)), Constraint(rule, said=refusal))

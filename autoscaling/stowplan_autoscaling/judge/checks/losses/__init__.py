@@ -10,7 +10,7 @@ from stowplan_autoscaling.judge.checks.checked import Checked
 
 from .data import lost_data
 from .definitions import lost_custom_objects
-from .handovers import absent_keda, dropped_replicas, pruned_in_passing, recreated_services
+from .handovers import absent_keda, dropped_replicas, pruned_in_passing, recreated_services, refused_scaled_objects
 from .needed_objects import lost_objects, lost_webhook_servers
 from .probe_ports import lost_probe_ports
 
@@ -21,4 +21,5 @@ def losses_of(sync: Sync, candidate: str) -> Checked:
     gaps = [*data.gaps, *objects.gaps, *lost_custom_objects(sync), *pruned_in_passing(sync)]
     if sync.cluster:
         gaps += [*lost_webhook_servers(sync), *dropped_replicas(sync), *absent_keda(sync), *recreated_services(sync)]
+        gaps += refused_scaled_objects(sync)
     return Checked(harms=[*data.harms, *objects.harms, *lost_probe_ports(sync, candidate)], gaps=gaps)

@@ -32,10 +32,7 @@ def lost_custom_objects(sync: Sync) -> Iterator[Gap]:
         if lost:
             names = sorted(map(str, lost))
             reason = f"{some_of(names, 2)} would be deleted with the definition {edit.target.name}"
-            remedy = (
-                "keep the definition, or exempt it from pruning in an earlier commit. If those objects may go, "
-                "apply the change"
-            )
+            remedy = "keep the definition. If those objects may go, or your tool does not prune it, apply the change"
             yield new_gap("object-removed", reason, remedy=remedy, workloads=names)
 
 
