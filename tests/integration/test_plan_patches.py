@@ -183,6 +183,39 @@ def test_the_undo_restores_the_objects_and_knows_whether_its_change_is_there(kub
     assert differences(objects, [restored[value["kind"], value["metadata"]["name"]] for value in objects]) == []
 
 
+def test_what_the_server_fills_in_is_no_edit_of_an_added_object(kubectl, tmp_path):
+    web, _, *others = built_in("added")
+    box = {
+        "name": "app",
+        "image": "app",
+        "readinessProbe": {"httpGet": {"port": 80}},
+        "resources": {"limits": {"cpu": 1}},
+    }
+    pod = {"containers": [box], "serviceAccountName": "app", "volumes": [{"name": "a", "secret": {"secretName": "a"}}]}
+    pods = {"selector": {"matchLabels": {"a": "b"}}, "template": {"metadata": {"labels": {"a": "b"}}, "spec": pod}}
+    job = {"template": {"spec": {**pod, "restartPolicy": "Never"}}}
+    specs = {
+        ("apps/v1", "DaemonSet"): pods,
+        ("apps/v1", "StatefulSet"): pods,
+        ("batch/v1", "Job"): job,
+        ("batch/v1", "CronJob"): {"schedule": "@daily", "jobTemplate": {"spec": job}},
+        ("v1", "Service"): {"type": "NodePort", "selector": {"a": "b"}, "ports": [{"port": 80}]},
+        ("v1", "LimitRange"): {"limits": [{"type": "Container", "max": {"cpu": "2"}}]},
+    }
+    metadata = {"name": "new", "namespace": "added"}
+    added = [
+        {"apiVersion": api, "kind": kind, "metadata": metadata, "spec": spec} for (api, kind), spec in specs.items()
+    ]
+    added += [web, *others]
+    (file := tmp_path / "new.yaml").write_text(yaml.safe_dump_all(added))
+    snapshot = {"apiVersion": "v1", "kind": "ConfigMap", "metadata": {"name": "stowplan-snapshot"}}
+    undo = undo_trials.write_manifest_undo([snapshot | {"data": {"takenAt": "2026-01-04T12:00:00Z"}}], file)
+    kubectl("create", "namespace", "added")
+    served = json.loads(kubectl("apply", "-f", str(file), "-o", "json"))["items"]
+    report = proposed(served, patches=[str(undo)])[0].undone
+    assert (report.changed_since, report.conflicts, len(report.deletions)) == ((), (), len(added))
+
+
 def test_the_fixes_of_drills_are_applied_and_undone(kubectl, tmp_path):
     """They add a PodDisruptionBudget, which the undo deletes."""
     cluster = Cluster().deployment("web", 1)
