@@ -168,6 +168,17 @@ def test_a_pool_that_loses_by_its_weight_is_named(tmp_path):
     assert (found["objects"], found["cost"]["monthly"]) == (["NodePool cheap"], pytest.approx(3 * NODE / 4))
 
 
+def test_when_empty_keeps_nodes_that_the_preferred_pool_has_cheaper(tmp_path):
+    cluster = Cluster(karpenter=["on-demand"], weight=10, disruption={"consolidationPolicy": "WhenEmpty"})
+    preferred = cluster.add(deepcopy(cluster.of("NodePool")[0]))
+    preferred["metadata"] |= {"name": "cheap", "uid": "cheap"}
+    preferred["spec"]["weight"] = 50
+    preferred["spec"]["template"]["spec"]["requirements"][0]["values"] = ["m6a.xlarge"]
+    found = findings(tmp_path, cluster.deployment("web", 3, "3"), "--no-replay")["node-kept", "when-empty"]
+    assert found["cost"]["monthly"] == pytest.approx(3 * NODE / 4)
+    assert "cheaper on-demand nodes of NodePool cheap" in found["message"]
+
+
 def test_a_higher_limit_ends_the_kills_of_an_init_container(tmp_path):
     init = {"name": "wait", "image": "wait:1", "resources": {"limits": {"memory": "200Mi"}}}
     cluster = Cluster().deployment("web", 1, initContainers=[init])

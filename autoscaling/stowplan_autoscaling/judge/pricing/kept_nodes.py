@@ -59,7 +59,7 @@ def kept_nodes(cluster: RecordedCluster, nodes: Sequence[str]) -> dict[str, str]
             if not runs_on_every_node(name):
                 by_pods[node] = by_pods.get(node) or cause
     causes = {
-        node: by_pods.get(node) or _cause_of_node(placement, node, requested[node], is_empty=node not in by_pods)
+        node: by_pods.get(node) or cause_of_node(placement, node, requested[node], is_empty=node not in by_pods)
         for node in nodes
     }
     return {node: cause for node, cause in causes.items() if cause}
@@ -86,7 +86,8 @@ def _annotation_of(placement: Placement, name: str) -> str:
     return "do-not-disrupt" if annotations.get(DO_NOT_DISRUPT) == TRUE else ""
 
 
-def _cause_of_node(placement: Placement, name: str, requested: Floats, *, is_empty: bool) -> str:
+def cause_of_node(placement: Placement, name: str, requested: Floats, *, is_empty: bool) -> str:
+    """Return the setting of a node or its pool that keeps it while its pods request so much, or ""."""
     node, pool = placement.nodes[name], placement.pool_of[name].spec
     if (autoscaler := placement.loaded.spec.supply.cluster_autoscaler) is not None:
         shares = requested / placement.allocatable[name].clip(min=1e-9)
