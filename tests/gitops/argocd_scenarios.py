@@ -193,8 +193,9 @@ def test_the_kustomize_manifests_sync_too(world):
 
 def test_the_operator_is_pruned_before_the_resources(world):
     kubectl = world.cluster.kubectl
-    world.source.commit(kustomization("../crds", "pack.yaml"))
-    # The Namespace is pruned too, so Argo CD must not create it again.
+    # The Namespace is never pruned, so the Application would stay OutOfSync without it.
+    namespace = {"site/namespace.yaml": (DEPLOY / "kustomize/base/namespace.yaml").read_text()}
+    world.source.commit(kustomization("../crds", "namespace.yaml", "pack.yaml") | namespace)
     world.application.patch(
         {"spec": {"syncPolicy": {"managedNamespaceMetadata": None, "syncOptions": ["ServerSideApply=true"]}}}
     )
@@ -211,3 +212,4 @@ def test_deleting_the_application_removes_the_resources_without_an_operator_and_
     world.cluster.until(lambda: not kubectl.get("applications", "--namespace=argocd")["items"], "it is deleted")
     assert present(world) == set()
     assert len(kubectl.get("crd", "--selector=app.kubernetes.io/part-of=stowplan")["items"]) == 3
+    assert kubectl.get("namespace", "stowplan-system")["status"]["phase"] == "Active"
