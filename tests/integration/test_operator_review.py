@@ -151,6 +151,18 @@ def test_the_advice_is_merged_into_a_repository(site):
     }
 
 
+def test_a_merge_repeats_the_doubt_of_the_status(site):
+    patch = json.dumps({"status": {"lastResult": {"advice": {"doubt": "The savings are left out."}}}})
+    # A running operator would write its own status again.
+    site.operator.stop()
+    try:
+        site.bench.kubectl("patch", "sim/nightly", "--subresource=status", "--type=merge", f"--patch={patch}")
+        done = fetch_report(site.bench.plane.kubeconfig, "nightly", f"--merge-into={site.folder / 'repository/advice'}")
+    finally:
+        site.operator.start()
+    assert "warning: not merged: The savings are left out." in done.stderr
+
+
 def test_every_panel_has_data_after_a_restart(site):
     site.operator.stop()
     site.operator.start()
