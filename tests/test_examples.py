@@ -29,6 +29,11 @@ class TestAnswers:
         assert "generated recording" in result.stderr
         assert result.stdout.startswith("No harm found. Saves ")
         assert len(result.stdout.splitlines()) <= 39
+        text = " ".join(result.stdout.split())
+        assert re.search(
+            r"Next: apply \S+/change\..* operator.* schedulerName: pack in the pod templates of images", text
+        )
+        assert "takes only the pods that name it" not in text
         assert "USD a month" in "".join(result.stdout.splitlines()[:20])
         assert not [word for word in ("warning", "days old") if word in result.output]
         comparison = json.loads(terminal.read("plan --example", "stowplan-plan/comparison.json"))
@@ -43,7 +48,8 @@ class TestAnswers:
     @pytest.mark.parametrize("part", ["hpa.yaml", "profile.yaml"])
     def test_the_pages_give_the_saving_of_each_part(self, terminal, repository, part):
         example = repository / "examples/bookshop"
-        answer = terminal.run(f"plan --example --no-report -f '{example / 'change' / part}'").stdout
+        routing = " --scheduler-for images" if part == "profile.yaml" else ""
+        answer = terminal.run(f"plan --example --no-report -f '{example / 'change' / part}'{routing}").stdout
         verb, amount, *_ = answer.removeprefix("No harm found. ").replace("Saves about", "Saves").split()
         assert verb == "Saves"
         (written,) = re.findall(rf"\| `{part}` \| (\d+) \|", (example / "README.md").read_text(encoding="utf-8"))
@@ -138,3 +144,14 @@ def test_the_example_adds_no_change_to_a_question_about_today(monkeypatch, optio
     monkeypatch.setattr("stowplan_operator.cli.plan_start.run_plan", lambda options, _: asked.update(options))
     invoke("plan", "--example", *options.split())
     assert bool(asked["files"]) == has_change
+    assert asked["scheduler_for"] == (("images",) if has_change else ())
+
+
+def test_no_shipped_change_holds_a_namespace(repository):
+    """`kubectl delete -f` of such a file would delete all that the namespace holds."""
+    files = [*repository.glob("examples/profiles/*.yaml"), *repository.glob("examples/**/change/*.yaml")]
+    texts = [
+        file.read_text(encoding="utf-8") for file in (*files, repository / "README.md", *repository.glob("docs/*.md"))
+    ]
+    assert len(files) > 3
+    assert not [text for text in texts if "kind: Namespace" in text]

@@ -5,7 +5,8 @@ from __future__ import annotations
 import re
 import shlex
 from collections.abc import Mapping, Sequence
-from dataclasses import dataclass, field
+from dataclasses import dataclass, field, replace
+from pathlib import Path
 from typing import Final, NamedTuple
 
 from stowplan_autoscaling.inputs.keys import Key
@@ -33,6 +34,8 @@ class WrittenPatches(NamedTuple):
     command: str
     script: str = ""
     """The name of the file in `folder` with the steps that no patch can make, if there are any."""
+    configuration: str = ""
+    """The path of the KubeSchedulerConfiguration in `folder`, if it has one."""
 
 
 @dataclass(frozen=True)
@@ -54,6 +57,9 @@ class Asked:
     """These name the same cluster for `tune`, which reads more history."""
     has_talos: bool = False
     """Whether one of the `files` is a Talos configuration."""
+    configuration: str = ""
+    """The one of the `files` that is a KubeSchedulerConfiguration with a single profile."""
+    results: str = ""
 
     def command(self, *words: str) -> str:
         """Return a command with the same cluster and the same change, or "" if none can repeat the change."""
@@ -61,6 +67,22 @@ class Asked:
             return ""
         sets = [word for argument in self.change.sets for word in ("--set", argument)]
         return shlex.join(["stowplan", *words, *self.options, *self.change.file_options, *sets])
+
+    def plan_as_profile(self, configuration: str, name: str, namespaces: Sequence[str]) -> str:
+        """Return the command that plans a configuration of the default scheduler as a SchedulerProfile, or ""."""
+        if self.change is None:
+            return ""
+        profile = str(Path(self.results, f"{name}.yaml"))
+        files = [profile if word == self.configuration else word for word in self.change.file_options]
+        if profile not in files:
+            files += ["-f", profile]
+        files += [word for namespace in namespaces for word in ("--scheduler-for", namespace)]
+        sets = [argument for argument in self.change.sets if not argument.lower().startswith("scheduler/")]
+        convert = shlex.join(["stowplan", "profile", "convert", configuration, "--name", name])
+        # In the same results, that plan would remove the configuration, and the command would work only once.
+        results = ["--results", f"{Path(self.results)}-{name}"]
+        plan = replace(self, change=GivenChange([*files, *results], sets)).command("plan")
+        return f"{convert} > {shlex.quote(profile)} && {plan}"
 
 
 def command_with_change(

@@ -23,7 +23,7 @@ class Note(Struct, frozen=True, kw_only=True, rename="camel"):
     candidates: tuple[str, ...] = ()
     """The candidates that it is about, if there are several."""
     workloads: tuple[str, ...] = ()
-    """The workloads whose harm its remedy would mend."""
+    """The workloads whose harm its remedy would mend, or that it would route to a profile."""
 
     @property
     def sentences(self) -> str:

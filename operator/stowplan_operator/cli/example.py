@@ -15,6 +15,8 @@ from .options.types import given_options
 
 FILES: Final = ("simulation.yaml", "workloads.yaml", "profiles.yaml")
 RECORDING: Final = "generated.stowplan"
+JOBS_NAMESPACE: Final = "images"
+"""The bundled change gives its scheduler profile to the pods of this namespace."""
 
 _ABOUT_CLUSTER: Final = """\
 The example is a generated recording of a bookshop: 90 minutes with a rush and

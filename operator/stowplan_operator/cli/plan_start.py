@@ -51,9 +51,7 @@ def run_plan(options: Mapping[str, Any], commands: PrintedCommands) -> int:
         with_report=not options["no_report"],
         commands=commands,
         is_quick=options["quick"],
-        files=()
-        if options.get("example")
-        else [path for path in (*question.proposal.files, *question.proposal.patches) if path != STDIN],
+        files=[path for path in (*question.proposal.files, *question.proposal.patches) if path != STDIN],
         change_files=_change_files(question.proposal),
         sets=question.proposal.sets,
         reads_history=True,
@@ -79,12 +77,13 @@ def _replays(options: Mapping[str, Any], proposal: Proposal) -> bool:
 
 def _change_files(proposal: Proposal) -> list[str] | None:
     """Return the options that name the files of a change, or None unless --set can be added to it."""
-    if proposal.base or proposal.scheduler_for or STDIN in (*proposal.files, *proposal.patches):
+    if proposal.base or STDIN in (*proposal.files, *proposal.patches):
         return None
     words = ["--namespace", proposal.namespace] if proposal.namespace else []
     words += ["--migrate", proposal.migrate] if proposal.migrate else []
-    for option, paths in (("-f", proposal.files), ("--patch", proposal.patches)):
-        words += [word for path in paths for word in (option, path)]
+    repeated = {"-f": proposal.files, "--patch": proposal.patches, "--scheduler-for": proposal.scheduler_for}
+    for option, values in repeated.items():
+        words += [word for value in values for word in (option, value)]
     return words
 
 

@@ -36,7 +36,7 @@ def test_a_spread_is_shown_in_every_form_of_the_answer(tmp_path):
     title = "Most replicas of shop/gateway in one zone"
     assert text.startswith(f"No harm found. {sentence} There is no clear saving.")
     assert f"{title} 4 2" in text
-    assert "Next: if you want the pods to land as shown above, apply" in text
+    assert "Next: if you want the pods to land as shown above, put the profile of" in text
     row = {"figure": "replicas-in-zone", "subject": "Deployment shop/gateway", "before": 4, "after": 2}
     assert candidates(tmp_path)[1]["afterReleases"]["landings"][0] == row
     report = read_comparison((tmp_path / "out/comparison.json").read_bytes())

@@ -1,4 +1,4 @@
-"""Note what keeps a changed scheduler profile from acting: its weights, a lack of pods, or a managed control plane."""
+"""Note what keeps a changed scheduler profile from acting: its weights, a lack of pods, or who may run it."""
 
 from __future__ import annotations
 
@@ -14,8 +14,11 @@ from stowplan_autoscaling.inputs.keys import REPLICATED, Key
 from stowplan_autoscaling.inputs.managed_schedulers import PROVIDERS
 from stowplan_autoscaling.inputs.managed_schedulers.provider import packs, strategy_of
 from stowplan_autoscaling.inputs.scheduler_files import in_v1
+from stowplan_autoscaling.loading.changed_fields import workload_of
 from stowplan_autoscaling.loading.known import labels_of_node
 from stowplan_autoscaling.loading.providers.gke import PACKING
+from stowplan_autoscaling.loading.schedulers.assigning import workloads_to_route
+from stowplan_autoscaling.loading.schedulers.running import SECOND_PROCESS
 from stowplan_autoscaling.loading.schedulers.weights import weak_packing
 from stowplan_autoscaling.results.notes import Note, note
 from stowplan_autoscaling.spec.errors import some_of
@@ -29,9 +32,8 @@ if TYPE_CHECKING:
     from stowplan_autoscaling.results.releases import AfterReleases
 
 _RISE_WITH_PACKING: Final = frozenset({"replicas-on-node", "free-gpu-nodes", "fullest-node", "most-free"})
-_SECOND_SCHEDULER: Final = (
-    "turn it into a SchedulerProfile with `stowplan profile convert FILE --name NAME`, and plan that"
-)
+_SECOND_SCHEDULER: Final = "turn it into a SchedulerProfile with `stowplan profile convert`, and plan that"
+_AS_PROFILE: Final = "Stowplan's operator can run these settings as a SchedulerProfile, beside kube-scheduler"
 _SWITCH_GKE: Final = "run `gcloud container clusters update CLUSTER --autoscaling-profile {}`"
 
 
@@ -45,6 +47,13 @@ def profile_notes(plan: Plan, candidate: str, releases: AfterReleases | None, *,
     notes: list[Note] = []
     if DEFAULT_SCHEDULER_NAME in changed:
         notes += _of_managed_scheduler(changed[DEFAULT_SCHEDULER_NAME], before)
+        recorded = (pod for _, pod in before.timeline.pods.values())
+        routed = sorted(set(map(workload_of, workloads_to_route([*before.objects, *recorded]))))
+        notes.append(replace(note("as-profile", _AS_PROFILE), workloads=tuple(routed)))
+    processes = {name: after.second_schedulers.get(name) for name in sorted(new.keys() - old.keys())}
+    if on_workers := [name for name, process in processes.items() if process not in {None, SECOND_PROCESS}]:
+        reason = f"only Stowplan's operator, with its scheduler, can run {some_of(on_workers)}"
+        notes.append(note("needs-operator", reason, remedy="to try it as a Shadow first, see docs/adopt.md"))
     if idle := sorted(new.keys() - old.keys() - used_profiles(after) - {DEFAULT_SCHEDULER_NAME}):
         remedy = f"to route pods to a profile, plan it alone with {Term.SCHEDULER_FOR} NAMESPACE"
         notes.append(note("idle-profile", f"no pod uses {some_of(idle)} yet", remedy=remedy))

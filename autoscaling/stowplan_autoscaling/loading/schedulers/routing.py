@@ -21,7 +21,7 @@ from .running import RunningSchedulers
 
 FIRST_POLICY_VERSION: Final = KubernetesVersion(36)
 """MutatingAdmissionPolicy is on by default from this release."""
-_NEVER_ROUTED: Final = frozenset({"kube-system", "stowplan-system"})
+NEVER_ROUTED: Final = frozenset({"kube-system", "stowplan-system"})
 
 
 def profile_label(namespace: Mapping[str, Any]) -> str:
@@ -44,7 +44,7 @@ def _labels(objects: Iterable[Manifest]) -> dict[str, str]:
         manifest.name: label
         for manifest in objects
         if manifest.kind == "Namespace"
-        if manifest.name not in _NEVER_ROUTED and (label := profile_label(manifest.value))
+        if manifest.name not in NEVER_ROUTED and (label := profile_label(manifest.value))
     }
 
 
