@@ -129,3 +129,11 @@ def test_the_next_step_says_that_apply_deletes_nothing(action):
     review = Review(diff=(replace(report.review.diff[0], action=action),))
     text = " ".join(screen(replace(report, review=review)).split())
     assert ("alone deletes nothing" in text) == (action == "deleted")
+
+
+@pytest.mark.parametrize("kind", ["PersistentVolumeClaim", "Service"])
+def test_the_next_step_warns_of_deleting_an_exempt_claim_by_hand(kind):
+    report = planned(saving=100)
+    review = Review(diff=(replace(report.review.diff[0], action="deleted", kind=kind),))
+    text = " ".join(screen(replace(report, review=review)).split())
+    assert ("exempt from pruning" in text) == (kind != "Service")
