@@ -10,6 +10,7 @@ import pytest
 
 from stowplan_autoscaling.experiment import plan_of
 from stowplan_autoscaling.loading.schedulers.running import running_schedulers
+from stowplan_operator.api.call import reply_of
 from stowplan_operator.planning import prepared
 from stowplan_operator.recording import Recording
 from stowplan_operator.resources.running_spec import published_spec
@@ -44,7 +45,8 @@ def snapshot(monkeypatch):
 
     def take(profile, **options):
         def answer(_, path):
-            return 200, json.dumps({"kind": "List", "items": [profile] * ("/schedulerprofiles" in path)}).encode()
+            items = [profile] * ("/schedulerprofiles" in path)
+            return reply_of(200, json.dumps({"kind": "List", "items": items}).encode())
 
         monkeypatch.setattr(Lister, "_request", answer)
         stream_snapshot(None, out := BytesIO(), **options)

@@ -102,6 +102,30 @@ def test_a_name_is_replaced_alike_everywhere_and_what_describes_an_instance_stay
     assert (meta["labels"], mine["operator"], other) == ({mine["key"]: mine["values"][0]}, "In", expressions[1])
 
 
+@pytest.mark.parametrize("name", ["60417", "tenant-60417", "6041700", "60417k", "1.60417"])
+def test_a_long_number_is_replaced_alike_in_names_labels_and_selectors(name):
+    annotations = {"meta.helm.sh/release-name": name}
+    metadata = {"name": name, "namespace": name, "labels": {"app.kubernetes.io/name": name}, "annotations": annotations}
+    spec = {"nodeName": name, "nodeSelector": {"id": name}, "tolerations": [{"key": "id", "value": name}]}
+    names = Anonymizer()
+    pod = {"kind": "Pod", "metadata": metadata, "spec": spec}
+    found = json.dumps(names.object(pod))
+    assert names.name(name) != name
+    assert found.count(f'"{names.name(name)}"') == json.dumps(pod).count(f'"{name}"') == 7
+
+
+@pytest.mark.parametrize("is_in_profile", [False, True])
+def test_amounts_and_numbers_that_are_compared_by_size_stay(is_in_profile):
+    labels = {"mb": "81920", "cc": "4711", "karpenter.k8s.aws/instance-memory": "16384"}
+    metadata = {"labels": labels, "annotations": {"controller.kubernetes.io/pod-deletion-cost": "100000"}}
+    rule = {"key": "mb", "operator": "Gt", "values": ["40000"]}
+    spec = {"matchExpressions": [rule], "sizeLimit": "10000Mi", "args": ["--nodes=0:10000:a"]}
+    value = {"kind": "Pod", "metadata": metadata, "spec": spec}
+    selecting = {SCHEDULER_CONFIGURATION: json.dumps(spec)} if is_in_profile else value
+    assert Anonymizer([selecting]).object(value) == value
+    assert Anonymizer().object(value)["metadata"]["labels"]["mb"] != "81920"
+
+
 def test_the_autoscaler_s_status_names_the_replaced_groups():
     anonymizer = Anonymizer()
     status = "nodeGroups:\n- name: https://h/projects/acme/instanceGroups/gke-shop-1-grp\n  health: {maxSize: 4}\n"
@@ -196,6 +220,7 @@ def test_anonymizing_leaves_out_a_profile_with_args_of_a_third_party_plugin():
     }
     hidden = Anonymizer().snapshot_data({key: json.dumps(value) for key, value in data.items()})
     assert {key: json.loads(text) for key, text in hidden.items()} == {
+        "anonymized": True,
         SCHEDULER_CONFIGURATION: {"profiles": profiles[1:]},
         PROFILE_NAMES: {"b": "b"},
         WORKER_VERSIONS: {"b": "1.36"},
