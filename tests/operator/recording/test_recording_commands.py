@@ -95,9 +95,10 @@ def test_an_anonymized_recording_has_no_names_and_the_same_backtest(day):
     # UIDs stay, and this cluster's are made of names.
     assert "checkout" not in re.sub(r'"uid":"[^"]*"', "", text_of("shared.stowplan"))
     assert f'"{NAMESPACE}"' not in text_of("shared.stowplan")
-    plain, shared = (
-        json.loads(invoke("plan", "--snapshot", each, *QUICK, "-o", "json").stdout) for each in (day, "shared.stowplan")
-    )
+    plain = json.loads(invoke("plan", "--snapshot", day, *QUICK, "-o", "json").stdout)
+    question = ("plan", "--snapshot", "shared.stowplan", *QUICK, "-o", "json")
+    assert "name a new directory with --results" in " ".join(invoke(*question, code=2).stderr.split())
+    shared = json.loads(invoke(*question, "--results", "shared").stdout)
     assert shared["backtest"]["totals"] == plain["backtest"]["totals"]
     assert shared["coverage"] == plain["coverage"]
 
