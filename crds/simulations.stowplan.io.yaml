@@ -5843,6 +5843,43 @@ spec:
                               maxLength: 1000
                         maxItems: 10
                         x-kubernetes-list-type: atomic
+                      forJobs:
+                        description: Packing, or a shorter timer, for pods that run once. The patches lack these.
+                        type: array
+                        items:
+                          description: A setting of the scheduler or the node autoscaler for pods that run once. `reason`
+                            is the verdict of its plan.
+                          type: object
+                          required:
+                          - object
+                          - change
+                          properties:
+                            object:
+                              description: What it is about.
+                              type: string
+                              maxLength: 1000
+                            change:
+                              description: The old and new values.
+                              type: string
+                              maxLength: 1000
+                            reason:
+                              description: Why.
+                              type: string
+                              maxLength: 1000
+                            set:
+                              description: The setting, as for --set or spec.change.set.
+                              type: array
+                              items:
+                                type: string
+                                maxLength: 1000
+                              maxItems: 10
+                              x-kubernetes-list-type: atomic
+                            savingPerMonth:
+                              description: 'What it saves alone. Absent: its plan could not tell.'
+                              type: string
+                              maxLength: 32
+                        maxItems: 10
+                        x-kubernetes-list-type: atomic
                   payback:
                     description: The answer to an undo in spec.change.patches.
                     type: object

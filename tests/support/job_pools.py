@@ -55,9 +55,9 @@ class JobPool:
         return History(start=START, end=START + HOUR, step=30, coarse_step=90, rate_window=90, signals=self._signals)
 
 
-def in_turn(nodes=NODES, minutes=10):
+def in_turn(nodes=NODES, minutes=10, count=25):
     """Return a pod every two minutes. The nodes take turns, as they do under the default scheduler."""
-    return [(nodes[number % len(nodes)], 2 * number, minutes) for number in range(25)]
+    return [(nodes[number % len(nodes)], 2 * number, minutes) for number in range(count)]
 
 
 def _node_pool(disruption):

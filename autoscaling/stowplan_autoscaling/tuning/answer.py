@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import math
+import shlex
 from collections.abc import Sequence
 from dataclasses import replace
 from typing import Final
@@ -44,10 +45,12 @@ def provisional_answer(report: TuningReport) -> Answer:
     return Answer("provisional advice", [_headline(report), replace(_requests(report), most=_EARLY_ROWS)])
 
 
-def answer_of(report: TuningReport, command: str = "stowplan tune", *, offers_merge: bool = False) -> Answer:
+def answer_of(
+    report: TuningReport, command: str = "stowplan tune", *, offers_merge: bool = False, plan_command: str = ""
+) -> Answer:
     """Return the result, the changes, and then the notes.
 
-    With `offers_merge`, the next step is `command` with --merge-into.
+    With `offers_merge`, the next step is `command` with --merge-into. `plan_command` plans the same cluster.
     """
     report = RealNames(report.rollouts).view(report)
     blocks: list[Block] = [
@@ -55,6 +58,7 @@ def answer_of(report: TuningReport, command: str = "stowplan tune", *, offers_me
         Paragraph(report.doubt, is_apart=True),
         Paragraph(sentence(_safety(report), about_cost(report)), is_apart=True),
         repairs_of(report),
+        job_savings_of(report, plan_command),
         _requests(report),
         _autoscalers(report),
         Listing("Other changes", _other_changes(report), most=_CHANGES, least=_NOTES),
@@ -73,6 +77,17 @@ def repairs_of(report: TuningReport) -> Listing:
     """Return why each repaired workload needs its repair."""
     repairs = [_repair(report, change) for change in report.changes if change.is_repair]
     return Listing("Repairs", repairs, most=_CHANGES, least=2)
+
+
+def job_savings_of(report: TuningReport, plan_command: str = "") -> Listing:
+    """Return the settings for pods that run once, each with the command or the options that say how to apply it."""
+    items, commands = [], []
+    for saving in report.job_savings:
+        options = shlex.join(word for setting in saving.settings for word in ("--set", setting))
+        step = "This command says how to apply it:" if plan_command else f"To learn how to apply it, plan `{options}`."
+        items.append(f"{saving.subject}: {saving.change} {saving.verdict} {step}")
+        commands.append(f"{plan_command} {options}" if plan_command else "")
+    return Listing("For pods that run once (not in the patches)", items, commands=commands)
 
 
 def remarks_of(report: TuningReport, more_doubts: Sequence[str] = ()) -> list[Block]:
@@ -125,6 +140,8 @@ def _doubts(report: TuningReport) -> list[str]:
         if any(row.hpa_edits for row in report.containers):
             lines.append("The new HPA settings were not tested for a lost node.")
         *others, last = report.unchecked
+        if report.job_savings:
+            others[0] = f"other settings of {others[0]}"
         what = "them, and what is left out" if report.left_out else "them"
         lines.append(
             sentence(f"{', '.join(others)} and {last} were not checked", f"without --quick, tune checks {what}")

@@ -130,6 +130,22 @@ class Note(ReportPart, frozen=True, kw_only=True):
     edits: tuple[Edit, ...] = ()
 
 
+class JobSaving(ReportPart, frozen=True, kw_only=True):
+    """A setting of the scheduler or the node autoscaler for the workloads in `subject`, whose pods run once.
+
+    `measure` names it in a few words, and `settings` are its values for --set. `verdict` is the headline of their plan
+    on today's cluster, and `monthly` what that plan saves, if it could tell. No patch has such a setting.
+    """
+
+    subject: str
+    measure: str
+    change: str
+    settings: tuple[str, ...]
+    verdict: str
+    monthly: float | None = None
+    has_side_effect: bool = False
+
+
 class TuningReport(ReportPart, frozen=True, kw_only=True):
     """This is the answer of a search. Its `status` is `unconfirmed` if the search was stopped before it had one.
 
@@ -202,3 +218,5 @@ class TuningReport(ReportPart, frozen=True, kw_only=True):
     about_repairs: str = ""
     doubt: str = ""
     """The harm that a run of quick advice showed, in sentences. The `changes` are then only repairs."""
+    job_savings: tuple[JobSaving, ...] = ()
+    """The largest comes first. They are not part of `saving`, and do not add up with it or with each other."""

@@ -25,6 +25,7 @@ from .job_groups import JobGroups
 from .losses import Loss, Rehearse, with_more_reserve
 from .profiles import credit_of
 from .queues import QueueSearch, is_speed_known, why_target_stays
+from .result import JobSaving
 from .rules import ARM64, BALANCED, HPA, SPOT, Budget, Rules
 from .settings import Setting
 from .sizing import sizing_of
@@ -116,6 +117,8 @@ class Search:
         """If this says why the runs cannot speak for the nodes, no cluster setting is advised."""
         self.dropped, self.withheld = self.judge.dropped, self.judge.withheld
         self.opportunities: dict[str, str] = {}
+        self.job_savings: list[JobSaving] = []
+        """The caller plans these after `run`."""
         self.points: list[tuple[str, Figures]] = []
         self.unfinished: list[str] = []
         self.tried = self.screened = 0

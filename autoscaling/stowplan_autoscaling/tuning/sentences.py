@@ -73,6 +73,7 @@ def new_report(search: Search | QuickSearch, subjects: Mapping[str, Subject]) ->
         history=history,
         notice=notice,
         has_short_history=bool(notice),
+        job_savings=tuple(sorted(search.job_savings, key=lambda saving: -(saving.monthly or 0.0))),
         requests=present_requests(search.inventory, subjects, lookback),
         risk_resolution=lookback.resolution if lookback else 0.0,
     )
@@ -107,8 +108,21 @@ def by_hand(
 
 def with_headline(report: TuningReport, headline: str, *more: str) -> TuningReport:
     """Return the report with its headline, and with a summary that goes on with `more`, the doubt and the notice."""
+    if saving := best_job_saving(report):
+        headline += f" {sentence(f'besides, {saving}' if report.changes else saving)}"
     parts = (headline, *more, report.doubt, report.notice)
     return replace(report, headline=headline, summary=" ".join(filter(None, parts)))
+
+
+def best_job_saving(report: TuningReport) -> str:
+    """Return a clause on the setting for pods that run once that saves most, or "" if there is none."""
+    if not report.job_savings:
+        return ""
+    best = report.job_savings[0]
+    if best.monthly is None:
+        return f"{best.measure} may free nodes"
+    clause = f"{best.measure} would save about {money(best.monthly, report.currency)} a month"
+    return f"{clause}, with a side effect" if best.has_side_effect else clause
 
 
 def only_repairs(harm: str) -> str:
@@ -273,6 +287,8 @@ def nothing_to_change(report: TuningReport, subjects: Mapping[str, Subject]) -> 
         return f"Nothing is patched: the advice for {counted(len(held), 'workload')} is held back. See why below."
     if report.by_hand or any(subject.choice for subject in subjects.values()):
         return "Nothing is patched, but there are changes to consider: see below."
+    if report.job_savings:
+        return "Nothing is patched."
     if report.dropped:
         return "Nothing worth changing: every change that looked promising was dropped in the exact runs."
     if not report.screened:

@@ -166,7 +166,9 @@ def _print(result: TuningReport, merge: Merge | None, options: Mapping[str, Any]
             if merge is not None and (has_patches or merge.changed):
                 answer = merge_answer(merge, result)
             else:
-                answer = answer_of(result, command, offers_merge=has_patches and not options.get("merge_into"))
+                plan = shlex.join(["stowplan", "plan", *commands.source_options("plan"), "--quick"])
+                offers_merge = has_patches and not options.get("merge_into")
+                answer = answer_of(result, command, offers_merge=offers_merge, plan_command=plan)
             print_answer(answer, sys.stdout, paths, details=options["details"], commands=commands)
         elif options["output"] == "markdown":
             click.echo(markdown(answer_of(result)).encode(), nl=False)

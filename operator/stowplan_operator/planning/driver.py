@@ -98,6 +98,8 @@ def advised(question: Question, options: TuningOptions, listener: Listener | Non
             latest = replace(loaded_plan(read.latest, question, listener), by=options.by)
             with listener.running(latest, results) as progress:
                 cluster = Today(read.present, question, lock).described(latest, progress)
+        if (day := read.day) is not None:
+            question = replace(question, about=lambda: day)
         with listener.searching() as progress:
             tuning = searched(read.document, question, options, Path(results), listener, progress)
         yield TuningAnswer(tuning=tuning, results=results, cluster=cluster)

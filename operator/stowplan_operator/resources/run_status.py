@@ -104,6 +104,13 @@ class AdvisedChange(Part):
     reason: str = option("", "Why.", max_length=LONGEST_TEXT)
 
 
+class JobSetting(AdvisedChange):
+    """A setting of the scheduler or the node autoscaler for pods that run once. `reason` is the verdict of its plan."""
+
+    set: _Lines = parts("The setting, as for --set or spec.change.set.", max_length=MAX_ITEMS)
+    saving_per_month: str | None = option(None, "What it saves alone. Absent: its plan could not tell.", max_length=32)
+
+
 class CostSplit(Part):
     """Where the money of a month goes. The parts that are present add up to the cluster's cost."""
 
@@ -127,6 +134,9 @@ class AdviceStatus(Part):
     repairs: Annotated[tuple[AdvisedChange, ...], FromList] = parts("The first repairs.", max_length=MAX_ITEMS)
     change_count: int = option(0, "The number of the other changes.", ge=0)
     changes: Annotated[tuple[AdvisedChange, ...], FromList] = parts("Those that save most.", max_length=MAX_ITEMS)
+    for_jobs: Annotated[tuple[JobSetting, ...], FromList] = parts(
+        "Packing, or a shorter timer, for pods that run once. The patches lack these.", max_length=MAX_ITEMS
+    )
 
 
 class Payback(Part):

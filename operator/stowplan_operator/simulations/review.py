@@ -21,11 +21,12 @@ from stowplan_autoscaling.judge.amounts import money
 from stowplan_autoscaling.loading.load import parse_simulation
 from stowplan_autoscaling.results.allocation import BYTES_PER_CORE, NO_LABEL, UNALLOCATED, BillSplit, Share
 from stowplan_autoscaling.results.findings import is_broken
+from stowplan_autoscaling.text.clauses import sentence
 from stowplan_autoscaling.text.durations import seconds
 from stowplan_autoscaling.tuning import Budget, Rules, TuningReport
 from stowplan_autoscaling.tuning.equal_limits import held_cut_lines
-from stowplan_autoscaling.tuning.result import ChangeReport, Point
-from stowplan_autoscaling.tuning.sentences import Cost, with_summary
+from stowplan_autoscaling.tuning.result import ChangeReport, JobSaving, Point
+from stowplan_autoscaling.tuning.sentences import Cost, best_job_saving, with_summary
 from stowplan_operator.planning.question import DEFAULT_LOOKBACK, Answer, TuningAnswer, TuningOptions
 from stowplan_operator.planning.simulation_sources import document_of
 from stowplan_operator.resources.run_status import LONGEST_TEXT, MAX_ITEMS
@@ -99,6 +100,8 @@ def review_outcome(answer: TuningAnswer) -> Outcome:
         summary["costPerMonth"] = cost_split(allocation.bill)
     if tuning.saving is not None:
         summary["saving"] = money(tuning.saving, tuning.currency)
+    elif tuning.job_savings and (monthly := tuning.job_savings[0].monthly):
+        summary["saving"] = money(monthly, tuning.currency)
     return msgspec.structs.replace(
         outcome,
         message=_message(outcome.message, answer.cluster, tuning),
@@ -172,17 +175,18 @@ def _short_line(cluster: ComparisonReport, tuning: TuningReport, findings: int) 
     repairs = sum(change.is_repair for change in tuning.changes)
     counts = {"repair": repairs, "other change": len(tuning.changes) - repairs, "finding": findings}
     numbers = ", ".join(f"{count:,} {noun if count == 1 else noun + 's'}" for noun, count in counts.items())
-    line = f"{', '.join(parts)}. {numbers}."
+    line = " ".join(filter(None, [f"{', '.join(parts)}.", sentence(best_job_saving(tuning)), f"{numbers}."]))
     if tuning.doubt:
         line = f"A run of the advice showed harm, so its savings are left out. {line}"
     return f"Only {seconds(tuning.history)} of history. {line}" if tuning.has_short_history else line
 
 
-def _hash(changes: Sequence[ChangeReport]) -> str:
+def _hash(changes: Sequence[ChangeReport], savings: Sequence[JobSaving]) -> str:
     """Return a hash of the settings to change. It leaves out the advised amounts, which move a little every night."""
     settings = [
         (change.subject, change.is_repair, edit.field, edit.before) for change in changes for edit in change.edits
     ]
+    settings += [("", False, setting, "") for saving in savings for setting in saving.settings]
     return sha256(msgspec.json.encode(sorted(settings))).hexdigest()[:16]
 
 
@@ -197,8 +201,10 @@ def _advice(tuning: TuningReport) -> dict[str, Any]:
     }
     if tuning.doubt:
         advice["doubt"] = tuning.doubt[:LONGEST_TEXT]
-    if tuning.changes:
-        advice["hash"] = _hash(tuning.changes)
+    if tuning.job_savings:
+        advice["forJobs"] = [_job_entry(saving) for saving in tuning.job_savings]
+    if tuning.changes or tuning.job_savings:
+        advice["hash"] = _hash(tuning.changes, tuning.job_savings)
     if tuning.saving is not None:
         advice["savingPerMonth"] = f"{tuning.saving:.2f}"
     return advice
@@ -207,3 +213,12 @@ def _advice(tuning: TuningReport) -> dict[str, Any]:
 def _entry(change: ChangeReport) -> dict[str, str]:
     entry = {"object": change.subject, "change": change.text, "reason": change.reason}
     return {field: text[:LONGEST_TEXT] for field, text in entry.items()}
+
+
+def _job_entry(saving: JobSaving) -> dict[str, Any]:
+    texts = {"object": saving.subject, "change": saving.change, "reason": saving.verdict}
+    entry: dict[str, Any] = {field: text[:LONGEST_TEXT] for field, text in texts.items()}
+    entry["set"] = [setting[:LONGEST_TEXT] for setting in saving.settings[:MAX_ITEMS]]
+    if saving.monthly is not None:
+        entry["savingPerMonth"] = f"{saving.monthly:.2f}"
+    return entry

@@ -20,7 +20,7 @@ def advice_outcome(advice: Result) -> str:
     """Return the column OUTCOME of a review."""
     if advice.get("repairCount"):
         return "NeedsRepair"
-    return "HasAdvice" if advice.get("changeCount") else "NoAdvice"
+    return "HasAdvice" if advice.get("changeCount") or advice.get("forJobs") else "NoAdvice"
 
 
 def advice_note(advice: Result) -> str:

@@ -42,7 +42,7 @@ def review_families(simulations: Iterable[Observed], reviews: Mapping[str, Revie
             repairs.add_metric((name,), integer(advice.get("repairCount")))
             amount = numbers_of(advice).get("savingPerMonth")
             # Changes whose saving was not estimated get no sample. Without any change, the saving is 0.
-            if amount is not None or not advice.get("changeCount"):
+            if amount is not None or not (advice.get("changeCount") or advice.get("forJobs")):
                 saving.add_metric((name,), amount or 0.0)
         if (series := reviews.get(simulation.uid)) is None:
             continue

@@ -1,0 +1,77 @@
+"""Today's answer, `tune` and the review offer the same setting for pods that run once, and only a run prices it."""
+
+from dataclasses import replace
+from pathlib import Path
+
+import pytest
+
+from stowplan_autoscaling.fitting.lookback.reducing import LongHistory
+from stowplan_autoscaling.results.findings.edits import set_argument
+from stowplan_autoscaling.runs.executors.runner import InProcess
+from stowplan_autoscaling.tuning import Budget, Rules
+from stowplan_operator.handlers.simulations.advice import advice_outcome
+from stowplan_operator.planning import Inputs, Proposal, plan
+from stowplan_operator.planning.driver import advised
+from stowplan_operator.planning.question import Question, TuningOptions
+from stowplan_operator.recording import Contents, write_recording
+from stowplan_operator.recording.contents import Days, Usage
+from stowplan_operator.resources.run_status import AdviceStatus
+from stowplan_operator.simulations.review import review_outcome
+from stowplan_operator.snapshot import SnapshotResult
+from support.job_pools import HOUR, NODES, PRICES, JobPool, in_turn
+
+pytestmark = pytest.mark.slow
+
+PACK = "scheduler/default-scheduler:scoring=MostAllocated"
+INPUTS = Inputs(snapshot="hour.stowplan", prices="prices.csv", history=HOUR)
+QUESTION = Question(about=lambda: INPUTS, results="out", third_party={}, quick=True, executor=InProcess)
+OPTIONS = TuningOptions(rules=Rules(trials=0), budget=Budget(), lookback=HOUR, picks_days=False)
+
+
+@pytest.fixture(autouse=True)
+def _recorded(tmp_path, monkeypatch):
+    """Record four nodes that a wave has left, and that the later pods keep although they fit on one."""
+    monkeypatch.chdir(tmp_path)
+    wave = [(node, -6, 14) for node in NODES]
+    pool = JobPool(consolidateAfter="5m").run([*wave, *in_turn(minutes=14, count=30)])
+    history = pool.history
+    usage = Usage(
+        lookback=HOUR,
+        days=Days(first=history.start, typical=history.end, peak=None),
+        history=LongHistory((), (), (), (), (), (), history),
+    )
+    contents = Contents(
+        taken=history.end, objects=pool.cluster.objects, listing=SnapshotResult(), histories=[history], usage=usage,
+        is_generated=True,
+    )  # fmt: skip
+    with Path("hour.stowplan").open("wb") as file:
+        write_recording(contents, file)
+    Path("prices.csv").write_bytes(PRICES)
+
+
+def test_the_review_has_the_edit_of_todays_answer_with_the_amount_of_its_plan():
+    with advised(QUESTION, replace(OPTIONS, describes_cluster=True)) as answer:
+        offered = [list(map(set_argument, found.edits)) for found in answer.cluster.candidates[0].findings]
+        advice = review_outcome(answer).summary["advice"]
+    planned = plan(INPUTS, "plan", Proposal(sets=[PACK]), quick=True, executor=InProcess())
+    saving = -planned.candidates[1].outcome.cost.monthly
+    assert saving > 730
+    assert [PACK] in offered
+    (entry,) = AdviceStatus.model_validate(advice).for_jobs
+    assert (entry.set, float(entry.saving_per_month)) == ((PACK,), pytest.approx(saving))
+    assert f"Packing the pods that run once would save about {saving:,.0f} USD a month" in advice["summary"]
+    assert advice_outcome(advice) == "HasAdvice"
+    assert not Path("out/patches").exists()
+
+
+@pytest.mark.parametrize("rules", [Rules(keep=["scheduler"]), Rules(only=["shop/web"])], ids=["keep", "only"])
+def test_the_users_limits_leave_the_setting_out(rules):
+    with advised(QUESTION, replace(OPTIONS, rules=rules)) as answer:
+        assert answer.tuning.job_savings == ()
+
+
+def test_a_setting_that_had_no_time_to_run_has_no_amount():
+    with advised(QUESTION, replace(OPTIONS, budget=Budget(left=lambda: 0.0))) as answer:
+        (saving,) = answer.tuning.job_savings
+        assert (saving.settings, saving.monthly) == ((PACK,), None)
+        assert "save" not in answer.tuning.headline
