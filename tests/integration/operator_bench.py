@@ -11,7 +11,7 @@ from typing import Final
 
 from integration.accounts import kubeconfig_of
 from integration.binding_audit import BindingAudit
-from integration.control_plane import API_SERVER, ControlPlane
+from integration.control_plane import API_SERVER, CONTROLLER_MANAGER, ControlPlane
 from integration.crds import wait_until_served
 from integration.kube_api import KubeApi
 from integration.kubectl import Kubectl
@@ -107,12 +107,14 @@ class OperatorBench:
 
 
 @contextlib.contextmanager
-def operator_bench(rig: Path, repository: Path, folder: Path) -> Iterator[OperatorBench]:
-    """One bench, from the start of its control plane to its end."""
+def operator_bench(rig: Path, repository: Path, folder: Path, *, runs_jobs: bool = False) -> Iterator[OperatorBench]:
+    """One bench, from the start of its control plane to its end. With `runs_jobs`, it has the Job controller."""
     audit = BindingAudit(folder)
-    # No controllers here: nobody would take the taint off a new node.
+    # No node controller here: nobody would take the taint off a new node.
     flags = {API_SERVER: (*audit.flags, "--disable-admission-plugins", "TaintNodesByCondition")}
-    with ControlPlane(rig, folder, components=(), flags=flags) as plane:
+    flags[CONTROLLER_MANAGER] = ("--controllers", "job")
+    components = (CONTROLLER_MANAGER,) if runs_jobs else ()
+    with ControlPlane(rig, folder, components=components, flags=flags) as plane:
         kubectl = Kubectl(plane)
         kubectl("apply", "--kustomize", str(repository / "deploy" / "kustomize" / "default"))
         create_all(plane, [node(f"node-{number}", cpu="64", memory="256Gi", pods="1000") for number in range(NODES)])

@@ -33,7 +33,7 @@ def as_running(profile: Object) -> Object:
     last_good = at(profile, "status", "lastGood")
     if not last_good and _has_not_passed(profile):
         # Its first generation is held back, so it binds no pods.
-        return put(profile, ("spec", "rollout", "mode"), "Paused")
+        return {**profile, "spec": put(profile.get("spec"), ("rollout", "mode"), "Paused")}
     with suppress(ValueError, RecursionError):
         if isinstance(spec := json.loads(str(last_good.get("spec", ""))), dict):
             return {**profile, "spec": spec}
