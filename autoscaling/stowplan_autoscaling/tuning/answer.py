@@ -58,10 +58,10 @@ def answer_of(
         Paragraph(report.doubt, is_apart=True),
         Paragraph(sentence(_safety(report), about_cost(report)), is_apart=True),
         repairs_of(report),
-        job_savings_of(report, plan_command),
         _requests(report),
         _autoscalers(report),
         Listing("Other changes", _other_changes(report), most=_CHANGES, least=_NOTES),
+        job_savings_of(report, plan_command),
         *remarks_of(report),
         _next_step(report, command if offers_merge else ""),
     ]

@@ -67,7 +67,7 @@ class JobSavings:
                 continue
             saving = JobSaving(
                 subject=some_of(found.involved, 2),
-                measure="a shorter timer for empty nodes" if _is_timer(found) else "packing the pods that run once",
+                measure=_measure(found),
                 change=sentence(found.fix),
                 settings=tuple(map(set_argument, found.edits)),
                 verdict="Its plan did not finish, so the saving is not known.",
@@ -105,6 +105,12 @@ class JobSavings:
 
 def _is_timer(found: Finding) -> bool:
     return has_trait(found, Trait.TIMER)
+
+
+def _measure(found: Finding) -> str:
+    if _is_timer(found):
+        return "a shorter timer for empty nodes"
+    return "packing with a shorter timer" if len(found.edits) > 1 else "packing the pods that run once"
 
 
 def _is_allowed(found: Finding, rules: Rules) -> bool:
