@@ -6,6 +6,7 @@ from pathlib import Path
 import pytest
 
 from stowplan_autoscaling.fitting.lookback.reducing import LongHistory
+from stowplan_autoscaling.inputs.keys import Key
 from stowplan_autoscaling.results.findings.edits import set_argument
 from stowplan_autoscaling.runs.executors.runner import InProcess
 from stowplan_autoscaling.tuning import Budget, Rules
@@ -62,6 +63,9 @@ def test_the_review_has_the_edit_of_todays_answer_with_the_amount_of_its_plan():
     assert f"Packing the pods that run once would save about {saving:,.0f} USD a month" in advice["summary"]
     assert advice_outcome(advice) == "HasAdvice"
     assert not Path("out/patches").exists()
+    # As a second scheduler, the setting is offered for the Jobs, and not for the Deployment beside them.
+    (offer,) = [note for note in planned.notes if note.code == "as-profile"]
+    assert [Key.parse(workload).path for workload in offer.workloads] == ["shop/build"]
 
 
 @pytest.mark.parametrize("rules", [Rules(keep=["scheduler"]), Rules(only=["shop/web"])], ids=["keep", "only"])

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import dataclasses
 from collections.abc import Iterator, Mapping
 from typing import TYPE_CHECKING, Any, Final
 
@@ -47,7 +48,8 @@ def profile_notes(plan: Plan, candidate: str, releases: AfterReleases | None, *,
     notes: list[Note] = []
     if DEFAULT_SCHEDULER_NAME in changed:
         notes += _of_managed_scheduler(changed[DEFAULT_SCHEDULER_NAME], before)
-        recorded = (pod for _, pod in before.timeline.pods.values())
+        # A recorded pod stands for those that will come, which can be routed although no dumped pod can.
+        recorded = (dataclasses.replace(pod, dumped=False) for _, pod in before.timeline.pods.values())
         routed = sorted(set(map(workload_of, workloads_to_route([*before.objects, *recorded]))))
         notes.append(replace(note("as-profile", _AS_PROFILE), workloads=tuple(routed)))
     processes = {name: after.second_schedulers.get(name) for name in sorted(new.keys() - old.keys())}
