@@ -7,7 +7,7 @@ import pytest
 import yaml
 
 from stowplan_autoscaling.edits.setters import set_key
-from stowplan_autoscaling.edits.undo import record_of
+from stowplan_autoscaling.edits.undo import edits_since, record_of
 from stowplan_autoscaling.inputs import config_maps
 from stowplan_autoscaling.inputs.errors import InputError
 from stowplan_autoscaling.loading.owners import put
@@ -143,6 +143,21 @@ def test_a_record_without_its_files_has_no_conflict(undo_of):
     set_key(objects[2], "max", "40")
     proposal.against(snapshot_of(objects))
     assert (len(proposal.undone.changed_since), proposal.undone.conflicts) == (1, ())
+
+
+@pytest.mark.parametrize(
+    ("api", "kind", "gained", "is_edit"),
+    [
+        ("karpenter.sh/v1", "NodePool", {"disruption": {"consolidateAfter": "0s"}}, False),
+        ("karpenter.sh/v1", "NodePool", {"limits": {"cpu": "8"}}, True),
+        ("karpenter.k8s.aws/v1", "EC2NodeClass", {"metadataOptions": {"httpTokens": "required"}}, False),
+        ("stowplan.io/v1alpha1", "SchedulerProfile", {"rollout": {"mode": "Active"}}, False),
+        ("keda.sh/v1alpha1", "ScaledObject", {"minReplicaCount": 2}, True),
+    ],
+)
+def test_the_defaults_of_a_crd_are_no_edit_of_an_added_object(api, kind, gained, is_edit):
+    manifest = {"apiVersion": api, "kind": kind, "metadata": {"name": "new"}, "spec": {}}
+    assert bool(edits_since(manifest, manifest | {"spec": gained})) == is_edit
 
 
 def test_an_added_object_is_deleted_only_while_it_has_the_fields_that_were_written(tmp_path):
