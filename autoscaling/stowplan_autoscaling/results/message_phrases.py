@@ -115,7 +115,8 @@ _CAUSES: Final = (
     r"ScaledObject doesn't have correct [a-z/ ]{1,40} specification|Target resource doesn't exist",
     r"Triggers defined in Scaled(Object|Job) are not working correctly|At least one trigger is falling back",
     # Admission
-    rf"(failed calling|admission) webhook( {_QUOTED_NAME})?|denied the request|violates PodSecurity|exceeded quota",
+    rf"(failed calling|admission) webhook( {_QUOTED_NAME})?|denied (the )?request|violates PodSecurity|exceeded quota",
+    r"ValidatingAdmissionPolicy '[a-z0-9.-]{1,253}'",
     # Any server
     r"rpc error: code = [a-z]+|status( code)?:? [45]\d\d\b|x509|unknown authority|certificate has expired",
     r"not found|does not exist|unauthorized|not authorized|forbidden|operation not permitted|invalid argument",
@@ -125,8 +126,14 @@ _CAUSES: Final = (
     r"(?-i:[A-Z][A-Za-z]{2,48}(Exception|Error|Exceeded|NotFound|Denied|InUse)|[A-Z_]+_(EXCEEDED|EXHAUSTED|REFUSED))\b",
 )
 _PLAIN_REASON: Final = re.compile("|".join(_PLAIN_REASONS))
-_COMMAND: Final = re.compile("|".join((*_SUBJECTS, r"(?<![\w/-])(command|args|exec)(?![\w./-])", r"[\s\"'\[]--?[a-z]")))
-"""Even a plain message can pass on a command, as when an admission webhook quotes the container that it refuses."""
+_SIGNS_OF_QUOTES: Final = (
+    # A webhook or a policy can quote any part of the pod that it refuses.
+    r"denied (the )?request",
+    r"(?<![\w/-])(command|args|mount ?[oO]ptions|user ?[dD]ata)(?![\w./-])",
+    r"[\s\"'\[]--?[a-z]",
+)
+_QUOTING: Final = re.compile("|".join((*_SUBJECTS, *_SIGNS_OF_QUOTES)))
+"""Even a message with a plain reason can pass on what another program said."""
 _PHRASE: Final = re.compile(rf"\b({'|'.join((*_SUBJECTS, *_CAUSES))})", re.IGNORECASE)
 _URL: Final = re.compile(r"(?<=://)\S+?(?=/instanceGroups/[a-z0-9-]+:?\s|\"?[:,]?(\s|$))")
 """Of a URL, this leaves only the scheme, and the name of a node group of GKE."""
@@ -136,7 +143,7 @@ def without_quotes(kind: str, reason: str, message: str) -> str:
     """Return what may be stored or shown of a message about an object of some kind. A second call changes nothing."""
     if message in {"", reason}:
         return message
-    if (kind in _PLAIN_KINDS or _PLAIN_REASON.fullmatch(reason)) and not _COMMAND.search(message):
+    if (kind in _PLAIN_KINDS or _PLAIN_REASON.fullmatch(reason)) and not _QUOTING.search(message):
         return without_urls(message)
     phrases = dict.fromkeys(found[0] for found in _PHRASE.finditer(message))
     return ": ".join(phrases) or reason
