@@ -129,6 +129,7 @@ def test_the_other_objects_show_the_tool_of_one_that_a_snapshot_lacks(tool, expe
         ({"releaseName": "other"}, LOST),
         ({"targetNamespace": "shop"}, LOST),
         ({"chart": {"spec": {"chart": "other"}}}, LOST),
+        ({"chart": {"spec": {"chart": "other"}}, "upgrade": {"chartNameChangeStrategy": "InPlaceUpdate"}}, []),
         ({"chart": {"spec": {"chart": "./charts/shop", "version": "2.0.0"}}}, []),
         ({"releaseName": "apps", "targetNamespace": "shop", "storageNamespace": "shop"}, []),
     ],
