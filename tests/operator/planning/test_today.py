@@ -179,6 +179,14 @@ def test_when_empty_keeps_nodes_that_the_preferred_pool_has_cheaper(tmp_path):
     assert "cheaper on-demand nodes of NodePool cheap" in found["message"]
 
 
+def test_when_empty_keeps_on_demand_nodes_of_a_pool_that_allows_spot(tmp_path):
+    cluster = Cluster(karpenter=["on-demand"], disruption={"consolidationPolicy": "WhenEmpty"})
+    requirements = cluster.of("NodePool")[0]["spec"]["template"]["spec"]["requirements"]
+    next(rule for rule in requirements if rule["key"].endswith("capacity-type"))["values"] = ["spot", "on-demand"]
+    found = findings(tmp_path, cluster.deployment("web", 3, "3"), "--no-replay")["node-kept", "when-empty"]
+    assert "cheaper spot nodes" in found["message"]
+
+
 def test_a_higher_limit_ends_the_kills_of_an_init_container(tmp_path):
     init = {"name": "wait", "image": "wait:1", "resources": {"limits": {"memory": "200Mi"}}}
     cluster = Cluster().deployment("web", 1, initContainers=[init])
