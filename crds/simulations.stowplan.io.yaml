@@ -5847,8 +5847,7 @@ spec:
                         description: Packing, or a shorter timer, for pods that run once. The patches lack these.
                         type: array
                         items:
-                          description: A setting of the scheduler or the node autoscaler for pods that run once. `reason`
-                            is the verdict of its plan.
+                          description: One setting. `reason` is the verdict of its plan.
                           type: object
                           required:
                           - object

@@ -105,7 +105,7 @@ class AdvisedChange(Part):
 
 
 class JobSetting(AdvisedChange):
-    """A setting of the scheduler or the node autoscaler for pods that run once. `reason` is the verdict of its plan."""
+    """One setting. `reason` is the verdict of its plan."""
 
     set: _Lines = parts("The setting, as for --set or spec.change.set.", max_length=MAX_ITEMS)
     saving_per_month: str | None = option(None, "What it saves alone. Absent: its plan could not tell.", max_length=32)
