@@ -5,6 +5,10 @@ import json
 import numpy as np
 
 from stowplan_autoscaling.fitting import History, Series, Signal
+from stowplan_autoscaling.fitting.lookback.reducing import LongHistory
+from stowplan_operator.recording import Contents, write_recording
+from stowplan_operator.recording.contents import Days, Usage
+from stowplan_operator.snapshot import SnapshotResult
 
 from .recorded_cluster import NAMESPACE, START, Life, RecordedCluster, container
 
@@ -58,6 +62,25 @@ class JobPool:
 def in_turn(nodes=NODES, minutes=10, count=25):
     """Return a pod every two minutes. The nodes take turns, as they do under the default scheduler."""
     return [(nodes[number % len(nodes)], 2 * number, minutes) for number in range(count)]
+
+
+def record_spread_jobs(folder):
+    """Write hour.stowplan and prices.csv: a wave has left four nodes, which later pods keep without need."""
+    wave = [(node, -6, 14) for node in NODES]
+    pool = JobPool(consolidateAfter="5m").run([*wave, *in_turn(minutes=14, count=30)])
+    history = pool.history
+    usage = Usage(
+        lookback=HOUR,
+        days=Days(first=history.start, typical=history.end, peak=None),
+        history=LongHistory((), (), (), (), (), (), history),
+    )
+    contents = Contents(
+        taken=history.end, objects=pool.cluster.objects, listing=SnapshotResult(), histories=[history], usage=usage,
+        is_generated=True,
+    )  # fmt: skip
+    with (folder / "hour.stowplan").open("wb") as file:
+        write_recording(contents, file)
+    (folder / "prices.csv").write_bytes(PRICES)
 
 
 def _node_pool(disruption):

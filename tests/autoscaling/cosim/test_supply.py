@@ -8,7 +8,7 @@ from typing import Any
 import pytest
 
 from autoscaling.cosim.scenes import deployment, play, steps, visits
-from stowplan_autoscaling.cosim.load.applications import _is_local
+from stowplan_autoscaling.cosim.load.applications import is_local
 from stowplan_autoscaling.inputs.errors import InputError
 from stowplan_autoscaling.results import ClusterSample, NodeRecord, PodRecord, PoolSample, SupplyRecord
 from support.pooled_scenes import BUDGET, ENGINES, WEB, pooled, supply
@@ -347,7 +347,7 @@ def test_a_machine_costs_nothing_before_it_is_launched(tmp_path: Path) -> None:
 )
 def test_what_is_in_memory_is_not_on_the_disk_of_the_node(volume: dict[str, Any], found: bool) -> None:
     """The Cluster Autoscaler moves such pods."""
-    assert _is_local({"name": "x", **volume}) == found
+    assert is_local({"name": "x", **volume}) == found
 
 
 def test_a_pool_strands_what_no_pod_can_have(tmp_path: Path) -> None:

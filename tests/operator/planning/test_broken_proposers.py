@@ -26,6 +26,7 @@ from stowplan_autoscaling.runs.executors.runner import InProcess
 from support import faults, job_pods, priced_clusters
 from support.commands import invoke
 from support.drill_clusters import ZONE, Cluster
+from support.job_pools import record_spread_jobs
 from support.pooled_scenes import pooled
 from support.prometheus import serving
 from support.recorded_cluster import NAMESPACE, Life, RecordedCluster, hpa
@@ -191,6 +192,13 @@ def planned(cluster):
     return findings
 
 
+def planned_with_spread_jobs(folder):
+    record_spread_jobs(folder)
+    inputs = "--snapshot", folder / "hour.stowplan", "--prices", folder / "prices.csv", "--results", folder / "out"
+    result = invoke("plan", *inputs, "--no-replay", "--no-report", "-o", "json")
+    return json.loads(result.stdout)["candidates"][0]["findings"]
+
+
 def planned_after_release(folder):
     """Return the findings of an hour of flat load, in which the new pods of a release burn CPU for five minutes."""
     cluster = RecordedCluster(3600)
@@ -272,6 +280,7 @@ OF_SNAPSHOTS = {
     Fault("hpa-inflated/release", planned_after_release): "harmless",
     Fault("node-kept/budget-used-up", planned(with_unready_node())): "fixed",
     Fault("node-kept/pool-weight", planned(with_cheaper_pool())): "fixed",
+    Fault("node-kept/pods-spread", planned_with_spread_jobs): "not-run",
     Fault("pod-limit/", planned(with_few_pod_slots())): "fixed",
     Fault("spread-violated/", planned(skewed())): "fixed",
     Fault("no-spare-replica/", planned(Cluster().deployment("web", 1))): "fixed",

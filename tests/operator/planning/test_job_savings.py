@@ -5,7 +5,6 @@ from pathlib import Path
 
 import pytest
 
-from stowplan_autoscaling.fitting.lookback.reducing import LongHistory
 from stowplan_autoscaling.inputs.keys import Key
 from stowplan_autoscaling.results.findings.edits import set_argument
 from stowplan_autoscaling.runs.executors.runner import InProcess
@@ -14,12 +13,9 @@ from stowplan_operator.handlers.simulations.advice import advice_outcome
 from stowplan_operator.planning import Inputs, Proposal, plan
 from stowplan_operator.planning.driver import advised
 from stowplan_operator.planning.question import Question, TuningOptions
-from stowplan_operator.recording import Contents, write_recording
-from stowplan_operator.recording.contents import Days, Usage
 from stowplan_operator.resources.run_status import AdviceStatus
 from stowplan_operator.simulations.review import review_outcome
-from stowplan_operator.snapshot import SnapshotResult
-from support.job_pools import HOUR, NODES, PRICES, JobPool, in_turn
+from support.job_pools import HOUR, record_spread_jobs
 
 pytestmark = pytest.mark.slow
 
@@ -31,23 +27,8 @@ OPTIONS = TuningOptions(rules=Rules(trials=0), budget=Budget(), lookback=HOUR, p
 
 @pytest.fixture(autouse=True)
 def _recorded(tmp_path, monkeypatch):
-    """Record four nodes that a wave has left, and that the later pods keep although they fit on one."""
     monkeypatch.chdir(tmp_path)
-    wave = [(node, -6, 14) for node in NODES]
-    pool = JobPool(consolidateAfter="5m").run([*wave, *in_turn(minutes=14, count=30)])
-    history = pool.history
-    usage = Usage(
-        lookback=HOUR,
-        days=Days(first=history.start, typical=history.end, peak=None),
-        history=LongHistory((), (), (), (), (), (), history),
-    )
-    contents = Contents(
-        taken=history.end, objects=pool.cluster.objects, listing=SnapshotResult(), histories=[history], usage=usage,
-        is_generated=True,
-    )  # fmt: skip
-    with Path("hour.stowplan").open("wb") as file:
-        write_recording(contents, file)
-    Path("prices.csv").write_bytes(PRICES)
+    record_spread_jobs(tmp_path)
 
 
 def test_the_review_has_the_edit_of_todays_answer_with_the_amount_of_its_plan():
