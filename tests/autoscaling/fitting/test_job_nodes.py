@@ -1,11 +1,13 @@
 """The history of pods that run once leads to packing, or to a shorter timer, only where that could free nodes."""
 
+import msgspec
 import pytest
 
 from stowplan_autoscaling.experiment import plan_of
 from stowplan_autoscaling.fitting import Settings, fit, write_directory
-from stowplan_autoscaling.judge.today.job_nodes import job_node_findings
+from stowplan_autoscaling.judge.today.job_nodes import job_node_findings, with_job_nodes
 from stowplan_autoscaling.results.findings.edits import set_argument
+from stowplan_autoscaling.runs.storage.comparison import Finding
 from support.job_pools import NODES, PRICES, JobPool, in_turn
 
 PACK = "scheduler/default-scheduler:scoring=MostAllocated"
@@ -70,3 +72,14 @@ def test_there_is_no_advice_where_packing_frees_no_node(tmp_path, pool, placed, 
 
 def test_nodes_that_stand_empty_between_waves_lead_to_a_shorter_timer(tmp_path):
     assert edits(tmp_path, JobPool(consolidateAfter="30m").run(WAVES, cpu=7)) == [[SOONER]]
+
+
+def test_the_history_replaces_the_replays_finding_about_the_same_pods(tmp_path):
+    (stored,) = findings(tmp_path, JobPool().run(in_turn()))
+    spread = Finding(**msgspec.structs.asdict(stored), text="")
+    kept = {"code": "node-kept", "objects": ("Job shop/build",), "text": ""}
+    of_replay = Finding(**kept, cause="no-controller", evidence={"nodes": 4, "seen": "replay"})
+    of_snapshot = Finding(**kept, cause="do-not-disrupt", evidence={"nodes": 3})
+    (found,) = with_job_nodes([of_replay, of_snapshot], [spread])
+    assert (found.cause, found.edits) == ("do-not-disrupt", spread.edits)
+    assert with_job_nodes([of_replay], [spread]) == [spread]

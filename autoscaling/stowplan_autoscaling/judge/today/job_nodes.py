@@ -37,7 +37,10 @@ def with_job_nodes(findings: Sequence[Finding], of_history: Sequence[Finding]) -
         if has_trait(found, Trait.TIMER):
             if not any(other.cause == found.cause and set(found.objects) <= set(other.objects) for other in findings):
                 findings.append(found)
-        elif waiting := [other for other in findings if _waits_for_packing(other, found)]:
+            continue
+        # The history shows the same nodes as the replay does, and shows them as they were.
+        findings = [other for other in findings if not ("seen" in other.evidence and _waits_for_packing(other, found))]
+        if waiting := [other for other in findings if _waits_for_packing(other, found)]:
             first = max(waiting, key=lambda other: other.cost.monthly)
             packed = replace(first, edits=found.edits, fix=found.fix)
             findings[findings.index(first)] = restated(packed, {**first.evidence, "spreader": "the scheduler"})
