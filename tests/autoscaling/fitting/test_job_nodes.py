@@ -76,10 +76,10 @@ def test_nodes_that_stand_empty_between_waves_lead_to_a_shorter_timer(tmp_path):
 
 def test_the_history_replaces_the_replays_finding_about_the_same_pods(tmp_path):
     (stored,) = findings(tmp_path, JobPool().run(in_turn()))
-    spread = Finding(**msgspec.structs.asdict(stored), text="")
-    kept = {"code": "node-kept", "objects": ("Job shop/build",), "text": ""}
+    spread = Finding(**msgspec.structs.asdict(stored), text="", seeds=(0,))
+    kept = {"code": "node-kept", "objects": ("Job shop/build",), "text": "", "seeds": (0,)}
     of_replay = Finding(**kept, cause="no-controller", evidence={"nodes": 4, "seen": "replay"})
-    of_snapshot = Finding(**kept, cause="do-not-disrupt", evidence={"nodes": 3})
+    of_snapshot = Finding(**kept, cause="do-not-disrupt", evidence={"nodes": 3, "names": "ci-0"})
     (found,) = with_job_nodes([of_replay, of_snapshot], [spread])
     assert (found.cause, found.edits) == ("do-not-disrupt", spread.edits)
     assert with_job_nodes([of_replay], [spread]) == [spread]
