@@ -81,7 +81,8 @@ def repairs_of(report: TuningReport) -> Listing:
 
 def job_savings_of(report: TuningReport, plan_command: str = "") -> Listing:
     """Return the settings for pods that run once, each with the command or the options that say how to apply it."""
-    items, commands = [], []
+    items = []
+    commands = []
     for saving in report.job_savings:
         options = shlex.join(word for setting in saving.settings for word in ("--set", setting))
         step = "This command says how to apply it:" if plan_command else f"To learn how to apply it, plan `{options}`."

@@ -43,7 +43,8 @@ def merge_answer(merge: Merge, report: TuningReport | None = None) -> Answer:
     remarks: list[Block] = [Listing("Not certain", doubts)]
     if report is not None:
         report = _without_notes_on_held_releases(RealNames(report.rollouts).view(report), merge)
-        repairs, remarks = [repairs_of(report), job_savings_of(report)], remarks_of(report, doubts)
+        repairs = [repairs_of(report), job_savings_of(report)]
+        remarks = remarks_of(report, doubts)
         if merge.edited and (report.trade_offs or (merge.prediction is None and not not_edited(merge))):
             blocks.append(Paragraph(f"{report.headline} {about_cost(report)}".strip(), is_apart=True))
     others = [edited.value.text for edited in merge.edited if not _is_request(edited.value)]

@@ -50,7 +50,8 @@ class JobSavings:
     def __init__(
         self, loaded: LoadedSimulation, rules: Rules, budget: Budget, question: Question, progress: Progress
     ) -> None:
-        self._question, self._progress = question, progress
+        self._question = question
+        self._progress = progress
         self._stop = budget.is_interrupted if budget.bounds_only_search else budget.stop()
         # A Simulation file names no cluster that could be planned.
         findings = () if isinstance(question.about, str) else job_node_findings(loaded)

@@ -34,7 +34,8 @@ def kept_nodes(pool: RunningPool, engine: Engine, status: ScaleDownStatus, remov
 
 def _reason(name: str, pool: RunningPool, engine: Engine, status: ScaleDownStatus, removals: int) -> str:
     """Return why a node stays, or "" if the last loop did not look at it."""
-    definition, inventory = pool.definition, pool.inventory
+    definition = pool.definition
+    inventory = pool.inventory
     assert definition is not None
     assert inventory is not None
     if why := status.unremovable.get(name):

@@ -58,7 +58,9 @@ class JobNodes:
     def __init__(
         self, history: History, nodes: Sequence[RecordedNode], one_offs: OneOffPods, loaded: LoadedSimulation
     ) -> None:
-        self._history, self._one_offs, self._loaded = history, one_offs, loaded
+        self._history = history
+        self._one_offs = one_offs
+        self._loaded = loaded
         pools = {name: pool for pool in loaded.pools for name in pool.given}
         self._nodes = {node.name: node for node in nodes if node.like in pools}
         self._pool_of = {name: pools[node.like] for name, node in self._nodes.items()}
@@ -85,7 +87,8 @@ class JobNodes:
         pools = list({self._pool_of[node.name].name: self._pool_of[node.name] for node in nodes}.values())
         steps = np.searchsorted(self._history.run_times, self._moments, side="right") - 1
         there = np.array([node.there[steps] > 0 for node in nodes])
-        size, minimum = float(there.sum(axis=0).mean()), sum(pool.spec.min for pool in pools)
+        size = float(there.sum(axis=0).mean())
+        minimum = sum(pool.spec.min for pool in pools)
         timer = removal_timer(pools[0], self._loaded)
 
         def is_enough(spare: Floats, share: float) -> bool:

@@ -22,7 +22,7 @@ if TYPE_CHECKING:
 
 
 def job_node_findings(loaded: LoadedSimulation) -> Iterator[report.Finding]:
-    """Yield the findings that the fit has stored, with their edits. One that no setting can mend is left out."""
+    """Yield the findings that the fit has stored, with their edits. One that no setting can fix is left out."""
     for stored in read_job_nodes(loaded.source):
         found = Fixes(loaded).added_to(stored)
         if found.edits:

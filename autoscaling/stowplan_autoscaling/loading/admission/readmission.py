@@ -40,7 +40,8 @@ def readmitted(
 
     `recorded_pods` are the one-off pods of its replay, each with its group.
     """
-    old, new = _limit_ranges(before), _limit_ranges(after)
+    old = _limit_ranges(before)
+    new = _limit_ranges(after)
     workloads = [(found.described, found) for found in after if found.dumped and found.kind in _CREATE_PODS]
     for name, workload in (*workloads, *recorded_pods):
         namespace = workload.namespace
@@ -59,7 +60,8 @@ def without_old_defaults(
     An admitted pod does not show which values its author left out. A value counts as left out if LimitRanger has
     annotated the pod, and the value equals the default.
     """
-    old, new = _limit_ranges(before), _limit_ranges(after)
+    old = _limit_ranges(before)
+    new = _limit_ranges(after)
     for pod in pods:
         if old[pod.namespace] == new[pod.namespace]:
             continue
