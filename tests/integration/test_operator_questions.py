@@ -73,11 +73,11 @@ def rarely(*values):
     ],
 )
 def test_a_change_gets_the_answer_of_plan(site, tmp_path, name, change, outcome, fix):
-    spec = {"duration": "20m", "run": {"live": {}}, "change": {**change, "wholeCluster": True}}
+    spec = {"duration": "20m", "run": {"live": {"peak": False}}, "change": {**change, "wholeCluster": True}}
     site.bench.kubectl("apply", "--filename=-", stdin=yaml.safe_dump(simulation(name, spec)))
     status = settled(site.api, site.operator, name)
     last = status["lastResult"]
-    code, printed = planned(site, change, tmp_path)
+    code, printed = planned(site, change, tmp_path, "--no-peak")
     assert printed.startswith(words_of(last["message"]))
     assert (last["outcome"], code) == (outcome, 0 if outcome == "NoHarm" else 3)
     assert conditions(status)["Harmless"] == ("True Passed" if outcome == "NoHarm" else f"False {outcome}")
@@ -101,6 +101,14 @@ def test_by_default_a_change_gets_the_answer_of_a_quick_plan(site, tmp_path):
     assert printed.startswith(words_of(last["message"]))
     assert last["outcome"] == "Harm"
     assert code == 3
+
+
+def test_a_cut_is_not_harmless_on_a_history_of_minutes(site):
+    spec = {"duration": "20m", "run": {"live": {}}, "change": {"set": ["hpa/shop/web:target=80"]}}
+    sure(site.api.create(simulation("short", spec)))
+    status = settled(site.api, site.operator, "short")
+    assert conditions(status)["Harmless"] == "False NotEvaluated"
+    assert "spec.run.live.peak: false" in yaml.safe_dump(status["lastResult"], width=10_000)
 
 
 def test_the_example_gets_the_answer_that_the_kind_suite_expects(site, repository):
