@@ -1,20 +1,17 @@
-"""Find the patches that `plan` has written, and a scheduler's configuration, for the answer's next step."""
+"""Find the patches that `plan` has written, for the answer's next step."""
 
 from __future__ import annotations
 
 import shlex
-from collections.abc import Iterable
-from contextlib import suppress
 from pathlib import Path
 
 from stowplan_autoscaling.answer.repeating import WrittenPatches
 from stowplan_autoscaling.edits.component import KUSTOMIZATION
 from stowplan_autoscaling.edits.folders import PATCHES_FOLDER, UNDO_FOLDER, named_components
 from stowplan_autoscaling.edits.groups.steps import SCRIPT_FILE
-from stowplan_autoscaling.inputs.errors import InputError
-from stowplan_autoscaling.inputs.formats.json_reader import plain_documents
 from stowplan_autoscaling.text.kubectl import UNKNOWN_CONTEXT
-from stowplan_scheduler.config.schema import CONFIGURATION_KIND
+
+from .configuration_files import configuration_among
 
 
 def written_patches(results: str) -> dict[str, WrittenPatches]:
@@ -29,18 +26,6 @@ def written_patches(results: str) -> dict[str, WrittenPatches]:
         undo = str(Path(results, UNDO_FOLDER, name))
         written[name] = WrittenPatches(str(folder), undo, command, script, configuration_among(sorted(map(str, files))))
     return written
-
-
-def configuration_among(files: Iterable[str]) -> str:
-    """Return the file that has only a KubeSchedulerConfiguration of one profile, which kubectl cannot apply, or ""."""
-    for file in files:
-        with suppress(InputError, OSError):
-            # A pipe cannot be read again, and most files need no parsing.
-            if Path(file).is_file() and CONFIGURATION_KIND.encode() in (data := Path(file).read_bytes()):
-                match [value for _, value in plain_documents(data, file)]:
-                    case [{"kind": kind, "profiles": [_]}] if kind == CONFIGURATION_KIND:
-                        return file
-    return ""
 
 
 def _command_in(patch: Path) -> str:
