@@ -4840,6 +4840,42 @@ spec:
                           x-kubernetes-list-type: atomic
                     maxItems: 20000
                     x-kubernetes-list-type: atomic
+                  measured:
+                    description: Timings that replace defaults.
+                    type: array
+                    items:
+                      description: A timing that the real cluster showed.
+                      type: object
+                      required:
+                      - timing
+                      - value
+                      - nodes
+                      properties:
+                        timing:
+                          description: What was measured.
+                          type: string
+                          enum:
+                          - NodeBoot
+                          - NodeReady
+                          - FirstStart
+                          - UnneededTime
+                          - DelayAfterAdd
+                        value:
+                          description: The time.
+                          type: string
+                          maxLength: 64
+                          pattern: ^(0|(([0-9]+(\.[0-9]*)?|\.[0-9]+)(h|ms|us|µs|μs|ns|m|s))+)$
+                        nodes:
+                          description: On how many nodes.
+                          type: integer
+                          minimum: 1
+                          format: int64
+                        subject:
+                          description: 'Its pool or workload. Empty: all.'
+                          type: string
+                          maxLength: 512
+                    maxItems: 20000
+                    x-kubernetes-list-type: atomic
                   replayed:
                     description: 'How much of the recorded load is replayed. Absent: not known.'
                     type: object
