@@ -109,7 +109,7 @@ spec:
                 description: Length of the run in simulated time. With run.live, the default is 24h.
                 type: string
                 maxLength: 64
-                pattern: ^(0|(([0-9]+(\.[0-9]*)?|\.[0-9]+)(h|ms|us|µs|μs|ns|m|s))+)$
+                pattern: ^(0|((\d+(\.\d*)?|\.\d+)(h|m|[muµμn]?s))+)$
               seed:
                 description: 'Random seed. The same seed gives byte-identical results. Default: 0.'
                 type: integer
@@ -126,7 +126,7 @@ spec:
                   Default: 0s.'
                 type: string
                 maxLength: 64
-                pattern: ^(0|(([0-9]+(\.[0-9]*)?|\.[0-9]+)(h|ms|us|µs|μs|ns|m|s))+)$
+                pattern: ^(0|((\d+(\.\d*)?|\.\d+)(h|m|[muµμn]?s))+)$
               kubernetesVersion:
                 description: 'The Kubernetes release whose scheduler, HPA and controllers are simulated, in quotes, such as
                   "1.38". `stowplan plan` and run.live take it from the cluster. Absent: 1.37.'
@@ -212,7 +212,7 @@ spec:
                             anyOf:
                             - type: integer
                             - type: string
-                            pattern: ^\+?([0-9]+(\.[0-9]*)?|\.[0-9]+)(([KMGTPE]i)|[numkMGTPE]|([eE][+-]?[0-9]+))?$
+                            pattern: ^\+?(\d+(\.\d*)?|\.\d+)([KMGTPE]i|[numkMGTPE]|[eE][+-]?\d+)?$
                             x-kubernetes-int-or-string: true
                             maxLength: 64
                           maxProperties: 32
@@ -228,7 +228,7 @@ spec:
                                 anyOf:
                                 - type: integer
                                 - type: string
-                                pattern: ^\+?([0-9]+(\.[0-9]*)?|\.[0-9]+)(([KMGTPE]i)|[numkMGTPE]|([eE][+-]?[0-9]+))?$
+                                pattern: ^\+?(\d+(\.\d*)?|\.\d+)([KMGTPE]i|[numkMGTPE]|[eE][+-]?\d+)?$
                                 x-kubernetes-int-or-string: true
                                 maxLength: 64
                               maxProperties: 16
@@ -239,7 +239,7 @@ spec:
                                 anyOf:
                                 - type: integer
                                 - type: string
-                                pattern: ^\+?([0-9]+(\.[0-9]*)?|\.[0-9]+)(([KMGTPE]i)|[numkMGTPE]|([eE][+-]?[0-9]+))?$
+                                pattern: ^\+?(\d+(\.\d*)?|\.\d+)([KMGTPE]i|[numkMGTPE]|[eE][+-]?\d+)?$
                                 x-kubernetes-int-or-string: true
                                 maxLength: 64
                               maxProperties: 16
@@ -302,7 +302,7 @@ spec:
                           anyOf:
                           - type: integer
                           - type: string
-                          pattern: ^\+?([0-9]+(\.[0-9]*)?|\.[0-9]+)(([KMGTPE]i)|[numkMGTPE]|([eE][+-]?[0-9]+))?$
+                          pattern: ^\+?(\d+(\.\d*)?|\.\d+)([KMGTPE]i|[numkMGTPE]|[eE][+-]?\d+)?$
                           x-kubernetes-int-or-string: true
                           maxLength: 64
                     maxItems: 256
@@ -337,7 +337,7 @@ spec:
                         anyOf:
                         - type: integer
                         - type: string
-                        pattern: ^\+?([0-9]+(\.[0-9]*)?|\.[0-9]+)(([KMGTPE]i)|[numkMGTPE]|([eE][+-]?[0-9]+))?$
+                        pattern: ^\+?(\d+(\.\d*)?|\.\d+)([KMGTPE]i|[numkMGTPE]|[eE][+-]?\d+)?$
                         x-kubernetes-int-or-string: true
                         maxLength: 64
                       maxProperties: 32
@@ -353,7 +353,7 @@ spec:
                             anyOf:
                             - type: integer
                             - type: string
-                            pattern: ^\+?([0-9]+(\.[0-9]*)?|\.[0-9]+)(([KMGTPE]i)|[numkMGTPE]|([eE][+-]?[0-9]+))?$
+                            pattern: ^\+?(\d+(\.\d*)?|\.\d+)([KMGTPE]i|[numkMGTPE]|[eE][+-]?\d+)?$
                             x-kubernetes-int-or-string: true
                             maxLength: 64
                           maxProperties: 16
@@ -364,7 +364,7 @@ spec:
                             anyOf:
                             - type: integer
                             - type: string
-                            pattern: ^\+?([0-9]+(\.[0-9]*)?|\.[0-9]+)(([KMGTPE]i)|[numkMGTPE]|([eE][+-]?[0-9]+))?$
+                            pattern: ^\+?(\d+(\.\d*)?|\.\d+)([KMGTPE]i|[numkMGTPE]|[eE][+-]?\d+)?$
                             x-kubernetes-int-or-string: true
                             maxLength: 64
                           maxProperties: 16
@@ -380,7 +380,7 @@ spec:
                       anyOf:
                       - type: integer
                       - type: string
-                      pattern: ^\+?([0-9]+(\.[0-9]*)?|\.[0-9]+)(([KMGTPE]i)|[numkMGTPE]|([eE][+-]?[0-9]+))?$
+                      pattern: ^\+?(\d+(\.\d*)?|\.\d+)([KMGTPE]i|[numkMGTPE]|[eE][+-]?\d+)?$
                       x-kubernetes-int-or-string: true
                       maxLength: 64
                     spotPrice:
@@ -388,7 +388,7 @@ spec:
                       anyOf:
                       - type: integer
                       - type: string
-                      pattern: ^\+?([0-9]+(\.[0-9]*)?|\.[0-9]+)(([KMGTPE]i)|[numkMGTPE]|([eE][+-]?[0-9]+))?$
+                      pattern: ^\+?(\d+(\.\d*)?|\.\d+)([KMGTPE]i|[numkMGTPE]|[eE][+-]?\d+)?$
                       x-kubernetes-int-or-string: true
                       maxLength: 64
                     labels:
@@ -555,7 +555,7 @@ spec:
                         anyOf:
                         - type: integer
                         - type: string
-                        pattern: ^\+?([0-9]+(\.[0-9]*)?|\.[0-9]+)(([KMGTPE]i)|[numkMGTPE]|([eE][+-]?[0-9]+))?$
+                        pattern: ^\+?(\d+(\.\d*)?|\.\d+)([KMGTPE]i|[numkMGTPE]|[eE][+-]?\d+)?$
                         x-kubernetes-int-or-string: true
                         maxLength: 64
                       maxProperties: 8
@@ -607,7 +607,7 @@ spec:
                                 description: How long the budget stays active each time.
                                 type: string
                                 maxLength: 64
-                                pattern: ^(0|(([0-9]+(\.[0-9]*)?|\.[0-9]+)(h|ms|us|µs|μs|ns|m|s))+)$
+                                pattern: ^(0|((\d+(\.\d*)?|\.\d+)(h|m|[muµμn]?s))+)$
                             x-kubernetes-validations:
                             - rule: (has(self.schedule) && self.schedule != '') == has(self.duration)
                               message: schedule and duration must be set together
@@ -621,7 +621,7 @@ spec:
                           description: 'How long a node may drain before its pods are deleted. Absent: no limit.'
                           type: string
                           maxLength: 64
-                          pattern: ^(0|(([0-9]+(\.[0-9]*)?|\.[0-9]+)(h|ms|us|µs|μs|ns|m|s))+)$
+                          pattern: ^(0|((\d+(\.\d*)?|\.\d+)(h|m|[muµμn]?s))+)$
                     priority:
                       description: 'For the priority expander of the Cluster Autoscaler: pools of the highest value first.
                         Default: 0.'
@@ -638,18 +638,18 @@ spec:
                           description: 'How long a node must be unneeded before it is removed. Default: 10m.'
                           type: string
                           maxLength: 64
-                          pattern: ^(0|(([0-9]+(\.[0-9]*)?|\.[0-9]+)(h|ms|us|µs|μs|ns|m|s))+)$
+                          pattern: ^(0|((\d+(\.\d*)?|\.\d+)(h|m|[muµμn]?s))+)$
                         scaleDownDelayAfterAdd:
                           description: 'No node is removed for this long after the pool grew. Default: 10m.'
                           type: string
                           maxLength: 64
-                          pattern: ^(0|(([0-9]+(\.[0-9]*)?|\.[0-9]+)(h|ms|us|µs|μs|ns|m|s))+)$
+                          pattern: ^(0|((\d+(\.\d*)?|\.\d+)(h|m|[muµμn]?s))+)$
                         scaleDownUtilizationThreshold:
                           description: 'A node can be unneeded while its pods request at most this share of it. Default: 0.5.'
                           anyOf:
                           - type: integer
                           - type: string
-                          pattern: ^\+?([0-9]+(\.[0-9]*)?|\.[0-9]+)(([KMGTPE]i)|[numkMGTPE]|([eE][+-]?[0-9]+))?$
+                          pattern: ^\+?(\d+(\.\d*)?|\.\d+)([KMGTPE]i|[numkMGTPE]|[eE][+-]?\d+)?$
                           x-kubernetes-int-or-string: true
                           maxLength: 64
                         maxNodeProvisionTime:
@@ -657,7 +657,7 @@ spec:
                             off. Default: 15m.'
                           type: string
                           maxLength: 64
-                          pattern: ^(0|(([0-9]+(\.[0-9]*)?|\.[0-9]+)(h|ms|us|µs|μs|ns|m|s))+)$
+                          pattern: ^(0|((\d+(\.\d*)?|\.\d+)(h|m|[muµμn]?s))+)$
                         skipNodesWithLocalStorage:
                           description: 'Keep this pool''s nodes whose pods have a hostPath, or an emptyDir on disk. With false,
                             that data is lost. Default: true.'
@@ -676,7 +676,7 @@ spec:
                             description: When, from the start of the run.
                             type: string
                             maxLength: 64
-                            pattern: ^(0|(([0-9]+(\.[0-9]*)?|\.[0-9]+)(h|ms|us|µs|μs|ns|m|s))+)$
+                            pattern: ^(0|((\d+(\.\d*)?|\.\d+)(h|m|[muµμn]?s))+)$
                           instanceTypes:
                             description: Replaces the pool's instance types.
                             type: array
@@ -839,7 +839,7 @@ spec:
                                 anyOf:
                                 - type: integer
                                 - type: string
-                                pattern: ^\+?([0-9]+(\.[0-9]*)?|\.[0-9]+)(([KMGTPE]i)|[numkMGTPE]|([eE][+-]?[0-9]+))?$
+                                pattern: ^\+?(\d+(\.\d*)?|\.\d+)([KMGTPE]i|[numkMGTPE]|[eE][+-]?\d+)?$
                                 x-kubernetes-int-or-string: true
                                 maxLength: 64
                               maxProperties: 16
@@ -850,7 +850,7 @@ spec:
                                 anyOf:
                                 - type: integer
                                 - type: string
-                                pattern: ^\+?([0-9]+(\.[0-9]*)?|\.[0-9]+)(([KMGTPE]i)|[numkMGTPE]|([eE][+-]?[0-9]+))?$
+                                pattern: ^\+?(\d+(\.\d*)?|\.\d+)([KMGTPE]i|[numkMGTPE]|[eE][+-]?\d+)?$
                                 x-kubernetes-int-or-string: true
                                 maxLength: 64
                               maxProperties: 16
@@ -930,7 +930,7 @@ spec:
                         description: Time between scans (--scan-interval). Default from cluster-autoscaler, main, August 2026.
                         type: string
                         maxLength: 64
-                        pattern: ^(0|(([0-9]+(\.[0-9]*)?|\.[0-9]+)(h|ms|us|µs|μs|ns|m|s))+)$
+                        pattern: ^(0|((\d+(\.\d*)?|\.\d+)(h|m|[muµμn]?s))+)$
                       expander:
                         description: How one of several pools is chosen (--expander). Default from cluster-autoscaler, main,
                           August 2026.
@@ -962,25 +962,25 @@ spec:
                           from cluster-autoscaler, main, August 2026.
                         type: string
                         maxLength: 64
-                        pattern: ^(0|(([0-9]+(\.[0-9]*)?|\.[0-9]+)(h|ms|us|µs|μs|ns|m|s))+)$
+                        pattern: ^(0|((\d+(\.\d*)?|\.\d+)(h|m|[muµμn]?s))+)$
                       maxNodeProvisionTime:
                         description: How long to wait for a node to be provisioned (--max-node-provision-time). Default from
                           cluster-autoscaler, main, August 2026.
                         type: string
                         maxLength: 64
-                        pattern: ^(0|(([0-9]+(\.[0-9]*)?|\.[0-9]+)(h|ms|us|µs|μs|ns|m|s))+)$
+                        pattern: ^(0|((\d+(\.\d*)?|\.\d+)(h|m|[muµμn]?s))+)$
                       initialNodeGroupBackoffDuration:
                         description: Initial backoff of a pool after a failed scale-up (--initial-node-group-backoff-duration).
                           Default from cluster-autoscaler, main, August 2026.
                         type: string
                         maxLength: 64
-                        pattern: ^(0|(([0-9]+(\.[0-9]*)?|\.[0-9]+)(h|ms|us|µs|μs|ns|m|s))+)$
+                        pattern: ^(0|((\d+(\.\d*)?|\.\d+)(h|m|[muµμn]?s))+)$
                       maxNodeGroupBackoffDuration:
                         description: Maximum backoff (--max-node-group-backoff-duration). Default from cluster-autoscaler,
                           main, August 2026.
                         type: string
                         maxLength: 64
-                        pattern: ^(0|(([0-9]+(\.[0-9]*)?|\.[0-9]+)(h|ms|us|µs|μs|ns|m|s))+)$
+                        pattern: ^(0|((\d+(\.\d*)?|\.\d+)(h|m|[muµμn]?s))+)$
                       scaleDownEnabled:
                         description: Whether nodes are removed (--scale-down-enabled). Default from cluster-autoscaler, main,
                           August 2026.
@@ -990,13 +990,13 @@ spec:
                           cluster-autoscaler, main, August 2026.
                         type: string
                         maxLength: 64
-                        pattern: ^(0|(([0-9]+(\.[0-9]*)?|\.[0-9]+)(h|ms|us|µs|μs|ns|m|s))+)$
+                        pattern: ^(0|((\d+(\.\d*)?|\.\d+)(h|m|[muµμn]?s))+)$
                       scaleDownDelayAfterDelete:
                         description: How long scale-down pauses after a node is deleted (--scale-down-delay-after-delete).
                           Default from cluster-autoscaler, main, August 2026.
                         type: string
                         maxLength: 64
-                        pattern: ^(0|(([0-9]+(\.[0-9]*)?|\.[0-9]+)(h|ms|us|µs|μs|ns|m|s))+)$
+                        pattern: ^(0|((\d+(\.\d*)?|\.\d+)(h|m|[muµμn]?s))+)$
                       scaleDownDelayTypeLocal:
                         description: Apply these two delays to each pool separately, not to the whole cluster (--scale-down-delay-type-local).
                           Default from cluster-autoscaler, main, August 2026.
@@ -1006,20 +1006,20 @@ spec:
                           main, August 2026.
                         type: string
                         maxLength: 64
-                        pattern: ^(0|(([0-9]+(\.[0-9]*)?|\.[0-9]+)(h|ms|us|µs|μs|ns|m|s))+)$
+                        pattern: ^(0|((\d+(\.\d*)?|\.\d+)(h|m|[muµμn]?s))+)$
                       scaleDownUnreadyTime:
                         description: How long a NotReady node must be unneeded (--scale-down-unready-time). Default from cluster-autoscaler,
                           main, August 2026.
                         type: string
                         maxLength: 64
-                        pattern: ^(0|(([0-9]+(\.[0-9]*)?|\.[0-9]+)(h|ms|us|µs|μs|ns|m|s))+)$
+                        pattern: ^(0|((\d+(\.\d*)?|\.\d+)(h|m|[muµμn]?s))+)$
                       scaleDownUtilizationThreshold:
                         description: Utilization (requests over allocatable) up to which a node can be scaled down (--scale-down-utilization-threshold).
                           Default from cluster-autoscaler, main, August 2026.
                         anyOf:
                         - type: integer
                         - type: string
-                        pattern: ^\+?([0-9]+(\.[0-9]*)?|\.[0-9]+)(([KMGTPE]i)|[numkMGTPE]|([eE][+-]?[0-9]+))?$
+                        pattern: ^\+?(\d+(\.\d*)?|\.\d+)([KMGTPE]i|[numkMGTPE]|[eE][+-]?\d+)?$
                         x-kubernetes-int-or-string: true
                         maxLength: 64
                       maxScaleDownParallelism:
@@ -1039,13 +1039,13 @@ spec:
                           cluster-autoscaler, main, August 2026.
                         type: string
                         maxLength: 64
-                        pattern: ^(0|(([0-9]+(\.[0-9]*)?|\.[0-9]+)(h|ms|us|µs|μs|ns|m|s))+)$
+                        pattern: ^(0|((\d+(\.\d*)?|\.\d+)(h|m|[muµμn]?s))+)$
                       nodeDeleteDelayAfterTaint:
                         description: From the taint to the removal (--node-delete-delay-after-taint). Default from cluster-autoscaler,
                           main, August 2026.
                         type: string
                         maxLength: 64
-                        pattern: ^(0|(([0-9]+(\.[0-9]*)?|\.[0-9]+)(h|ms|us|µs|μs|ns|m|s))+)$
+                        pattern: ^(0|((\d+(\.\d*)?|\.\d+)(h|m|[muµμn]?s))+)$
                       skipNodesWithLocalStorage:
                         description: Keep nodes whose pods have local storage (--skip-nodes-with-local-storage). Default from
                           cluster-autoscaler, main, August 2026.
@@ -1074,12 +1074,12 @@ spec:
                           Karpenter v1.15.0.
                         type: string
                         maxLength: 64
-                        pattern: ^(0|(([0-9]+(\.[0-9]*)?|\.[0-9]+)(h|ms|us|µs|μs|ns|m|s))+)$
+                        pattern: ^(0|((\d+(\.\d*)?|\.\d+)(h|m|[muµμn]?s))+)$
                       batchMaxDuration:
                         description: Longest time that a batch stays open (--batch-max-duration). Default from Karpenter v1.15.0.
                         type: string
                         maxLength: 64
-                        pattern: ^(0|(([0-9]+(\.[0-9]*)?|\.[0-9]+)(h|ms|us|µs|μs|ns|m|s))+)$
+                        pattern: ^(0|((\d+(\.\d*)?|\.\d+)(h|m|[muµμn]?s))+)$
                       preferencePolicy:
                         description: Whether pod scheduling preferences are respected (--preference-policy). Default from
                           Karpenter v1.15.0.
@@ -1109,7 +1109,7 @@ spec:
                       CreateFleet, 2022: 2 s.'
                     type: string
                     maxLength: 64
-                    pattern: ^(0|(([0-9]+(\.[0-9]*)?|\.[0-9]+)(h|ms|us|µs|μs|ns|m|s))+)$
+                    pattern: ^(0|((\d+(\.\d*)?|\.\d+)(h|m|[muµμn]?s))+)$
                   boot:
                     description: From the launch to the Node object.
                     type: object
@@ -1118,51 +1118,51 @@ spec:
                         description: 'Median time. Default from a Karpenter node on EC2, 2022: registered after 22 s.'
                         type: string
                         maxLength: 64
-                        pattern: ^(0|(([0-9]+(\.[0-9]*)?|\.[0-9]+)(h|ms|us|µs|μs|ns|m|s))+)$
+                        pattern: ^(0|((\d+(\.\d*)?|\.\d+)(h|m|[muµμn]?s))+)$
                       sigma:
                         description: 'Standard deviation of its logarithm. With the default, 90% are below 1.57 times the
                           median. Default: 0.35.'
                         anyOf:
                         - type: integer
                         - type: string
-                        pattern: ^\+?([0-9]+(\.[0-9]*)?|\.[0-9]+)(([KMGTPE]i)|[numkMGTPE]|([eE][+-]?[0-9]+))?$
+                        pattern: ^\+?(\d+(\.\d*)?|\.\d+)([KMGTPE]i|[numkMGTPE]|[eE][+-]?\d+)?$
                         x-kubernetes-int-or-string: true
                         maxLength: 64
                       minimum:
                         description: 'Shortest time. Default: 0s.'
                         type: string
                         maxLength: 64
-                        pattern: ^(0|(([0-9]+(\.[0-9]*)?|\.[0-9]+)(h|ms|us|µs|μs|ns|m|s))+)$
+                        pattern: ^(0|((\d+(\.\d*)?|\.\d+)(h|m|[muµμn]?s))+)$
                       maximum:
                         description: Longest time.
                         type: string
                         maxLength: 64
-                        pattern: ^(0|(([0-9]+(\.[0-9]*)?|\.[0-9]+)(h|ms|us|µs|μs|ns|m|s))+)$
+                        pattern: ^(0|((\d+(\.\d*)?|\.\d+)(h|m|[muµμn]?s))+)$
                   initialization:
                     description: 'From the Node object until the node is Ready and its not-ready taint is gone. Default from
                       the same node: 4 s from registration to Ready.'
                     type: string
                     maxLength: 64
-                    pattern: ^(0|(([0-9]+(\.[0-9]*)?|\.[0-9]+)(h|ms|us|µs|μs|ns|m|s))+)$
+                    pattern: ^(0|((\d+(\.\d*)?|\.\d+)(h|m|[muµμn]?s))+)$
                   shutdown:
                     description: 'Time from the request to terminate an instance until it is gone and billing stops. Default:
                       30s.'
                     type: string
                     maxLength: 64
-                    pattern: ^(0|(([0-9]+(\.[0-9]*)?|\.[0-9]+)(h|ms|us|µs|μs|ns|m|s))+)$
+                    pattern: ^(0|((\d+(\.\d*)?|\.\d+)(h|m|[muµμn]?s))+)$
                   failures:
                     description: 'Share of instances that never register as nodes. Default: 0.'
                     anyOf:
                     - type: integer
                     - type: string
-                    pattern: ^\+?([0-9]+(\.[0-9]*)?|\.[0-9]+)(([KMGTPE]i)|[numkMGTPE]|([eE][+-]?[0-9]+))?$
+                    pattern: ^\+?(\d+(\.\d*)?|\.\d+)([KMGTPE]i|[numkMGTPE]|[eE][+-]?\d+)?$
                     x-kubernetes-int-or-string: true
                     maxLength: 64
                   minimumBill:
                     description: 'Minimum billed time per instance. Default from Amazon EC2: a minute.'
                     type: string
                     maxLength: 64
-                    pattern: ^(0|(([0-9]+(\.[0-9]*)?|\.[0-9]+)(h|ms|us|µs|μs|ns|m|s))+)$
+                    pattern: ^(0|((\d+(\.\d*)?|\.\d+)(h|m|[muµμn]?s))+)$
                   stockOuts:
                     description: Periods in which the provider has insufficient capacity.
                     type: array
@@ -1176,12 +1176,12 @@ spec:
                           description: When, from the start of the run.
                           type: string
                           maxLength: 64
-                          pattern: ^(0|(([0-9]+(\.[0-9]*)?|\.[0-9]+)(h|ms|us|µs|μs|ns|m|s))+)$
+                          pattern: ^(0|((\d+(\.\d*)?|\.\d+)(h|m|[muµμn]?s))+)$
                         duration:
                           description: 'How long. Absent: to the end.'
                           type: string
                           maxLength: 64
-                          pattern: ^(0|(([0-9]+(\.[0-9]*)?|\.[0-9]+)(h|ms|us|µs|μs|ns|m|s))+)$
+                          pattern: ^(0|((\d+(\.\d*)?|\.\d+)(h|m|[muµμn]?s))+)$
                         pool:
                           description: Name of a pool.
                           type: string
@@ -1212,14 +1212,14 @@ spec:
                         anyOf:
                         - type: integer
                         - type: string
-                        pattern: ^\+?([0-9]+(\.[0-9]*)?|\.[0-9]+)(([KMGTPE]i)|[numkMGTPE]|([eE][+-]?[0-9]+))?$
+                        pattern: ^\+?(\d+(\.\d*)?|\.\d+)([KMGTPE]i|[numkMGTPE]|[eE][+-]?\d+)?$
                         x-kubernetes-int-or-string: true
                         maxLength: 64
                       notice:
                         description: Time from the interruption notice to termination. Default from Amazon EC2.
                         type: string
                         maxLength: 64
-                        pattern: ^(0|(([0-9]+(\.[0-9]*)?|\.[0-9]+)(h|ms|us|µs|μs|ns|m|s))+)$
+                        pattern: ^(0|((\d+(\.\d*)?|\.\d+)(h|m|[muµμn]?s))+)$
                       discount:
                         description: 'Share taken off the on-demand price where no spot price is known. Absent: 0.6, but a
                           pool of spec.nodePools that can buy a type of spec.instanceTypes on demand does not buy it as spot
@@ -1227,7 +1227,7 @@ spec:
                         anyOf:
                         - type: integer
                         - type: string
-                        pattern: ^\+?([0-9]+(\.[0-9]*)?|\.[0-9]+)(([KMGTPE]i)|[numkMGTPE]|([eE][+-]?[0-9]+))?$
+                        pattern: ^\+?(\d+(\.\d*)?|\.\d+)([KMGTPE]i|[numkMGTPE]|[eE][+-]?\d+)?$
                         x-kubernetes-int-or-string: true
                         maxLength: 64
                   region:
@@ -1359,31 +1359,31 @@ spec:
                               description: Median run time.
                               type: string
                               maxLength: 64
-                              pattern: ^(0|(([0-9]+(\.[0-9]*)?|\.[0-9]+)(h|ms|us|µs|μs|ns|m|s))+)$
+                              pattern: ^(0|((\d+(\.\d*)?|\.\d+)(h|m|[muµμn]?s))+)$
                             sigma:
                               description: 'Standard deviation of the logarithm of the run time; 0: constant. Default: 0.'
                               anyOf:
                               - type: integer
                               - type: string
-                              pattern: ^\+?([0-9]+(\.[0-9]*)?|\.[0-9]+)(([KMGTPE]i)|[numkMGTPE]|([eE][+-]?[0-9]+))?$
+                              pattern: ^\+?(\d+(\.\d*)?|\.\d+)([KMGTPE]i|[numkMGTPE]|[eE][+-]?\d+)?$
                               x-kubernetes-int-or-string: true
                               maxLength: 64
                             minimum:
                               description: 'Minimum run time. Default: 0s.'
                               type: string
                               maxLength: 64
-                              pattern: ^(0|(([0-9]+(\.[0-9]*)?|\.[0-9]+)(h|ms|us|µs|μs|ns|m|s))+)$
+                              pattern: ^(0|((\d+(\.\d*)?|\.\d+)(h|m|[muµμn]?s))+)$
                             maximum:
                               description: 'Maximum run time. Absent: no limit.'
                               type: string
                               maxLength: 64
-                              pattern: ^(0|(([0-9]+(\.[0-9]*)?|\.[0-9]+)(h|ms|us|µs|μs|ns|m|s))+)$
+                              pattern: ^(0|((\d+(\.\d*)?|\.\d+)(h|m|[muµμn]?s))+)$
                         cpu:
                           description: 'CPU demand of a running pod, in cores. Absent: its request.'
                           anyOf:
                           - type: integer
                           - type: string
-                          pattern: ^\+?([0-9]+(\.[0-9]*)?|\.[0-9]+)(([KMGTPE]i)|[numkMGTPE]|([eE][+-]?[0-9]+))?$
+                          pattern: ^\+?(\d+(\.\d*)?|\.\d+)([KMGTPE]i|[numkMGTPE]|[eE][+-]?\d+)?$
                           x-kubernetes-int-or-string: true
                           maxLength: 64
                         wait:
@@ -1391,7 +1391,7 @@ spec:
                           anyOf:
                           - type: integer
                           - type: string
-                          pattern: ^\+?([0-9]+(\.[0-9]*)?|\.[0-9]+)(([KMGTPE]i)|[numkMGTPE]|([eE][+-]?[0-9]+))?$
+                          pattern: ^\+?(\d+(\.\d*)?|\.\d+)([KMGTPE]i|[numkMGTPE]|[eE][+-]?\d+)?$
                           x-kubernetes-int-or-string: true
                           maxLength: 64
                         memory:
@@ -1399,7 +1399,7 @@ spec:
                           anyOf:
                           - type: integer
                           - type: string
-                          pattern: ^\+?([0-9]+(\.[0-9]*)?|\.[0-9]+)(([KMGTPE]i)|[numkMGTPE]|([eE][+-]?[0-9]+))?$
+                          pattern: ^\+?(\d+(\.\d*)?|\.\d+)([KMGTPE]i|[numkMGTPE]|[eE][+-]?\d+)?$
                           x-kubernetes-int-or-string: true
                           maxLength: 64
                         peakMemory:
@@ -1408,7 +1408,7 @@ spec:
                           anyOf:
                           - type: integer
                           - type: string
-                          pattern: ^\+?([0-9]+(\.[0-9]*)?|\.[0-9]+)(([KMGTPE]i)|[numkMGTPE]|([eE][+-]?[0-9]+))?$
+                          pattern: ^\+?(\d+(\.\d*)?|\.\d+)([KMGTPE]i|[numkMGTPE]|[eE][+-]?\d+)?$
                           x-kubernetes-int-or-string: true
                           maxLength: 64
                     maxItems: 20000
@@ -1494,7 +1494,7 @@ spec:
                               anyOf:
                               - type: integer
                               - type: string
-                              pattern: ^\+?([0-9]+(\.[0-9]*)?|\.[0-9]+)(([KMGTPE]i)|[numkMGTPE]|([eE][+-]?[0-9]+))?$
+                              pattern: ^\+?(\d+(\.\d*)?|\.\d+)([KMGTPE]i|[numkMGTPE]|[eE][+-]?\d+)?$
                               x-kubernetes-int-or-string: true
                               maxLength: 64
                         steps:
@@ -1517,13 +1517,13 @@ spec:
                                     description: When. Times count from the start of the run.
                                     type: string
                                     maxLength: 64
-                                    pattern: ^(0|(([0-9]+(\.[0-9]*)?|\.[0-9]+)(h|ms|us|µs|μs|ns|m|s))+)$
+                                    pattern: ^(0|((\d+(\.\d*)?|\.\d+)(h|m|[muµμn]?s))+)$
                                   value:
                                     description: The rate from then on.
                                     anyOf:
                                     - type: integer
                                     - type: string
-                                    pattern: ^\+?([0-9]+(\.[0-9]*)?|\.[0-9]+)(([KMGTPE]i)|[numkMGTPE]|([eE][+-]?[0-9]+))?$
+                                    pattern: ^\+?(\d+(\.\d*)?|\.\d+)([KMGTPE]i|[numkMGTPE]|[eE][+-]?\d+)?$
                                     x-kubernetes-int-or-string: true
                                     maxLength: 64
                               maxItems: 100000
@@ -1545,7 +1545,7 @@ spec:
                               anyOf:
                               - type: integer
                               - type: string
-                              pattern: ^\+?([0-9]+(\.[0-9]*)?|\.[0-9]+)(([KMGTPE]i)|[numkMGTPE]|([eE][+-]?[0-9]+))?$
+                              pattern: ^\+?(\d+(\.\d*)?|\.\d+)([KMGTPE]i|[numkMGTPE]|[eE][+-]?\d+)?$
                               x-kubernetes-int-or-string: true
                               maxLength: 64
                             end:
@@ -1553,19 +1553,19 @@ spec:
                               anyOf:
                               - type: integer
                               - type: string
-                              pattern: ^\+?([0-9]+(\.[0-9]*)?|\.[0-9]+)(([KMGTPE]i)|[numkMGTPE]|([eE][+-]?[0-9]+))?$
+                              pattern: ^\+?(\d+(\.\d*)?|\.\d+)([KMGTPE]i|[numkMGTPE]|[eE][+-]?\d+)?$
                               x-kubernetes-int-or-string: true
                               maxLength: 64
                             at:
                               description: 'When it begins to change. Times count from the start of the run. Default: 0s.'
                               type: string
                               maxLength: 64
-                              pattern: ^(0|(([0-9]+(\.[0-9]*)?|\.[0-9]+)(h|ms|us|µs|μs|ns|m|s))+)$
+                              pattern: ^(0|((\d+(\.\d*)?|\.\d+)(h|m|[muµμn]?s))+)$
                             over:
                               description: Duration of the ramp.
                               type: string
                               maxLength: 64
-                              pattern: ^(0|(([0-9]+(\.[0-9]*)?|\.[0-9]+)(h|ms|us|µs|μs|ns|m|s))+)$
+                              pattern: ^(0|((\d+(\.\d*)?|\.\d+)(h|m|[muµμn]?s))+)$
                         diurnal:
                           description: A repeating daily cycle.
                           type: object
@@ -1578,7 +1578,7 @@ spec:
                               anyOf:
                               - type: integer
                               - type: string
-                              pattern: ^\+?([0-9]+(\.[0-9]*)?|\.[0-9]+)(([KMGTPE]i)|[numkMGTPE]|([eE][+-]?[0-9]+))?$
+                              pattern: ^\+?(\d+(\.\d*)?|\.\d+)([KMGTPE]i|[numkMGTPE]|[eE][+-]?\d+)?$
                               x-kubernetes-int-or-string: true
                               maxLength: 64
                             high:
@@ -1586,33 +1586,33 @@ spec:
                               anyOf:
                               - type: integer
                               - type: string
-                              pattern: ^\+?([0-9]+(\.[0-9]*)?|\.[0-9]+)(([KMGTPE]i)|[numkMGTPE]|([eE][+-]?[0-9]+))?$
+                              pattern: ^\+?(\d+(\.\d*)?|\.\d+)([KMGTPE]i|[numkMGTPE]|[eE][+-]?\d+)?$
                               x-kubernetes-int-or-string: true
                               maxLength: 64
                             peak:
                               description: 'Time of day of the peak, in simulated UTC time. Default: 14h.'
                               type: string
                               maxLength: 64
-                              pattern: ^(0|(([0-9]+(\.[0-9]*)?|\.[0-9]+)(h|ms|us|µs|μs|ns|m|s))+)$
+                              pattern: ^(0|((\d+(\.\d*)?|\.\d+)(h|m|[muµμn]?s))+)$
                             period:
                               description: 'Length of one cycle. Default: 24h.'
                               type: string
                               maxLength: 64
-                              pattern: ^(0|(([0-9]+(\.[0-9]*)?|\.[0-9]+)(h|ms|us|µs|μs|ns|m|s))+)$
+                              pattern: ^(0|((\d+(\.\d*)?|\.\d+)(h|m|[muµμn]?s))+)$
                             noise:
                               description: 'Standard deviation of the noise as a share of the value: each noiseStep has its
                                 own factor, never below 0. Default: 0.'
                               anyOf:
                               - type: integer
                               - type: string
-                              pattern: ^\+?([0-9]+(\.[0-9]*)?|\.[0-9]+)(([KMGTPE]i)|[numkMGTPE]|([eE][+-]?[0-9]+))?$
+                              pattern: ^\+?(\d+(\.\d*)?|\.\d+)([KMGTPE]i|[numkMGTPE]|[eE][+-]?\d+)?$
                               x-kubernetes-int-or-string: true
                               maxLength: 64
                             noiseStep:
                               description: 'How long each noise factor lasts. Default: 1m.'
                               type: string
                               maxLength: 64
-                              pattern: ^(0|(([0-9]+(\.[0-9]*)?|\.[0-9]+)(h|ms|us|µs|μs|ns|m|s))+)$
+                              pattern: ^(0|((\d+(\.\d*)?|\.\d+)(h|m|[muµμn]?s))+)$
                         csv:
                           description: A recorded series from a file.
                           type: object
@@ -1642,7 +1642,7 @@ spec:
                               anyOf:
                               - type: integer
                               - type: string
-                              pattern: ^\+?([0-9]+(\.[0-9]*)?|\.[0-9]+)(([KMGTPE]i)|[numkMGTPE]|([eE][+-]?[0-9]+))?$
+                              pattern: ^\+?(\d+(\.\d*)?|\.\d+)([KMGTPE]i|[numkMGTPE]|[eE][+-]?\d+)?$
                               x-kubernetes-int-or-string: true
                               maxLength: 64
                             interpolate:
@@ -1652,18 +1652,18 @@ spec:
                               description: 'Time to skip at the beginning of the series. Default: 0s.'
                               type: string
                               maxLength: 64
-                              pattern: ^(0|(([0-9]+(\.[0-9]*)?|\.[0-9]+)(h|ms|us|µs|μs|ns|m|s))+)$
+                              pattern: ^(0|((\d+(\.\d*)?|\.\d+)(h|m|[muµμn]?s))+)$
                             length:
                               description: 'Length of the series to use. Absent: all of it.'
                               type: string
                               maxLength: 64
-                              pattern: ^(0|(([0-9]+(\.[0-9]*)?|\.[0-9]+)(h|ms|us|µs|μs|ns|m|s))+)$
+                              pattern: ^(0|((\d+(\.\d*)?|\.\d+)(h|m|[muµμn]?s))+)$
                             stretch:
                               description: 'Time stretch factor: 2 replays the series at half speed. Default: 1.'
                               anyOf:
                               - type: integer
                               - type: string
-                              pattern: ^\+?([0-9]+(\.[0-9]*)?|\.[0-9]+)(([KMGTPE]i)|[numkMGTPE]|([eE][+-]?[0-9]+))?$
+                              pattern: ^\+?(\d+(\.\d*)?|\.\d+)([KMGTPE]i|[numkMGTPE]|[eE][+-]?\d+)?$
                               x-kubernetes-int-or-string: true
                               maxLength: 64
                             repeat:
@@ -1687,14 +1687,14 @@ spec:
                               description: 'Bin width for files with one row per request. Default: 1s.'
                               type: string
                               maxLength: 64
-                              pattern: ^(0|(([0-9]+(\.[0-9]*)?|\.[0-9]+)(h|ms|us|µs|μs|ns|m|s))+)$
+                              pattern: ^(0|((\d+(\.\d*)?|\.\d+)(h|m|[muµμn]?s))+)$
                             contextCost:
                               description: 'Cost of one context token. If both token costs are 0, requests are counted. Default:
                                 0.'
                               anyOf:
                               - type: integer
                               - type: string
-                              pattern: ^\+?([0-9]+(\.[0-9]*)?|\.[0-9]+)(([KMGTPE]i)|[numkMGTPE]|([eE][+-]?[0-9]+))?$
+                              pattern: ^\+?(\d+(\.\d*)?|\.\d+)([KMGTPE]i|[numkMGTPE]|[eE][+-]?\d+)?$
                               x-kubernetes-int-or-string: true
                               maxLength: 64
                             generatedCost:
@@ -1702,20 +1702,20 @@ spec:
                               anyOf:
                               - type: integer
                               - type: string
-                              pattern: ^\+?([0-9]+(\.[0-9]*)?|\.[0-9]+)(([KMGTPE]i)|[numkMGTPE]|([eE][+-]?[0-9]+))?$
+                              pattern: ^\+?(\d+(\.\d*)?|\.\d+)([KMGTPE]i|[numkMGTPE]|[eE][+-]?\d+)?$
                               x-kubernetes-int-or-string: true
                               maxLength: 64
                         per:
                           description: 'The time unit of the rate: 1s for requests per second. Default: 1s.'
                           type: string
                           maxLength: 64
-                          pattern: ^(0|(([0-9]+(\.[0-9]*)?|\.[0-9]+)(h|ms|us|µs|μs|ns|m|s))+)$
+                          pattern: ^(0|((\d+(\.\d*)?|\.\d+)(h|m|[muµμn]?s))+)$
                         scale:
                           description: 'Multiplies all values. Default: 1.'
                           anyOf:
                           - type: integer
                           - type: string
-                          pattern: ^\+?([0-9]+(\.[0-9]*)?|\.[0-9]+)(([KMGTPE]i)|[numkMGTPE]|([eE][+-]?[0-9]+))?$
+                          pattern: ^\+?(\d+(\.\d*)?|\.\d+)([KMGTPE]i|[numkMGTPE]|[eE][+-]?\d+)?$
                           x-kubernetes-int-or-string: true
                           maxLength: 64
                         spikes:
@@ -1733,23 +1733,23 @@ spec:
                                 description: When it begins. Times count from the start of the run.
                                 type: string
                                 maxLength: 64
-                                pattern: ^(0|(([0-9]+(\.[0-9]*)?|\.[0-9]+)(h|ms|us|µs|μs|ns|m|s))+)$
+                                pattern: ^(0|((\d+(\.\d*)?|\.\d+)(h|m|[muµμn]?s))+)$
                               duration:
                                 description: How long it lasts, rise and fall included.
                                 type: string
                                 maxLength: 64
-                                pattern: ^(0|(([0-9]+(\.[0-9]*)?|\.[0-9]+)(h|ms|us|µs|μs|ns|m|s))+)$
+                                pattern: ^(0|((\d+(\.\d*)?|\.\d+)(h|m|[muµμn]?s))+)$
                               rise:
                                 description: 'How long it takes to rise, and to fall again. Default: 0s.'
                                 type: string
                                 maxLength: 64
-                                pattern: ^(0|(([0-9]+(\.[0-9]*)?|\.[0-9]+)(h|ms|us|µs|μs|ns|m|s))+)$
+                                pattern: ^(0|((\d+(\.\d*)?|\.\d+)(h|m|[muµμn]?s))+)$
                               height:
                                 description: How much it adds, in the unit of the series.
                                 anyOf:
                                 - type: integer
                                 - type: string
-                                pattern: ^\+?([0-9]+(\.[0-9]*)?|\.[0-9]+)(([KMGTPE]i)|[numkMGTPE]|([eE][+-]?[0-9]+))?$
+                                pattern: ^\+?(\d+(\.\d*)?|\.\d+)([KMGTPE]i|[numkMGTPE]|[eE][+-]?\d+)?$
                                 x-kubernetes-int-or-string: true
                                 maxLength: 64
                           maxItems: 256
@@ -1770,7 +1770,7 @@ spec:
                           anyOf:
                           - type: integer
                           - type: string
-                          pattern: ^\+?([0-9]+(\.[0-9]*)?|\.[0-9]+)(([KMGTPE]i)|[numkMGTPE]|([eE][+-]?[0-9]+))?$
+                          pattern: ^\+?(\d+(\.\d*)?|\.\d+)([KMGTPE]i|[numkMGTPE]|[eE][+-]?\d+)?$
                           x-kubernetes-int-or-string: true
                           maxLength: 64
                         memory:
@@ -1778,7 +1778,7 @@ spec:
                           anyOf:
                           - type: integer
                           - type: string
-                          pattern: ^\+?([0-9]+(\.[0-9]*)?|\.[0-9]+)(([KMGTPE]i)|[numkMGTPE]|([eE][+-]?[0-9]+))?$
+                          pattern: ^\+?(\d+(\.\d*)?|\.\d+)([KMGTPE]i|[numkMGTPE]|[eE][+-]?\d+)?$
                           x-kubernetes-int-or-string: true
                           maxLength: 64
                         memoryGrowthPerHour:
@@ -1786,7 +1786,7 @@ spec:
                           anyOf:
                           - type: integer
                           - type: string
-                          pattern: ^\+?([0-9]+(\.[0-9]*)?|\.[0-9]+)(([KMGTPE]i)|[numkMGTPE]|([eE][+-]?[0-9]+))?$
+                          pattern: ^\+?(\d+(\.\d*)?|\.\d+)([KMGTPE]i|[numkMGTPE]|[eE][+-]?\d+)?$
                           x-kubernetes-int-or-string: true
                           maxLength: 64
                         startup:
@@ -1798,7 +1798,7 @@ spec:
                               anyOf:
                               - type: integer
                               - type: string
-                              pattern: ^\+?([0-9]+(\.[0-9]*)?|\.[0-9]+)(([KMGTPE]i)|[numkMGTPE]|([eE][+-]?[0-9]+))?$
+                              pattern: ^\+?(\d+(\.\d*)?|\.\d+)([KMGTPE]i|[numkMGTPE]|[eE][+-]?\d+)?$
                               x-kubernetes-int-or-string: true
                               maxLength: 64
                             memory:
@@ -1806,7 +1806,7 @@ spec:
                               anyOf:
                               - type: integer
                               - type: string
-                              pattern: ^\+?([0-9]+(\.[0-9]*)?|\.[0-9]+)(([KMGTPE]i)|[numkMGTPE]|([eE][+-]?[0-9]+))?$
+                              pattern: ^\+?(\d+(\.\d*)?|\.\d+)([KMGTPE]i|[numkMGTPE]|[eE][+-]?\d+)?$
                               x-kubernetes-int-or-string: true
                               maxLength: 64
                         warmup:
@@ -1818,13 +1818,13 @@ spec:
                                 0s.'
                               type: string
                               maxLength: 64
-                              pattern: ^(0|(([0-9]+(\.[0-9]*)?|\.[0-9]+)(h|ms|us|µs|μs|ns|m|s))+)$
+                              pattern: ^(0|((\d+(\.\d*)?|\.\d+)(h|m|[muµμn]?s))+)$
                             factor:
                               description: 'Initial cost multiplier, at least 1. Default: 1.'
                               anyOf:
                               - type: integer
                               - type: string
-                              pattern: ^\+?([0-9]+(\.[0-9]*)?|\.[0-9]+)(([KMGTPE]i)|[numkMGTPE]|([eE][+-]?[0-9]+))?$
+                              pattern: ^\+?(\d+(\.\d*)?|\.\d+)([KMGTPE]i|[numkMGTPE]|[eE][+-]?\d+)?$
                               x-kubernetes-int-or-string: true
                               maxLength: 64
                         downstreams:
@@ -1860,7 +1860,7 @@ spec:
                                 anyOf:
                                 - type: integer
                                 - type: string
-                                pattern: ^\+?([0-9]+(\.[0-9]*)?|\.[0-9]+)(([KMGTPE]i)|[numkMGTPE]|([eE][+-]?[0-9]+))?$
+                                pattern: ^\+?(\d+(\.\d*)?|\.\d+)([KMGTPE]i|[numkMGTPE]|[eE][+-]?\d+)?$
                                 x-kubernetes-int-or-string: true
                                 maxLength: 64
                               idleCPU:
@@ -1868,7 +1868,7 @@ spec:
                                 anyOf:
                                 - type: integer
                                 - type: string
-                                pattern: ^\+?([0-9]+(\.[0-9]*)?|\.[0-9]+)(([KMGTPE]i)|[numkMGTPE]|([eE][+-]?[0-9]+))?$
+                                pattern: ^\+?(\d+(\.\d*)?|\.\d+)([KMGTPE]i|[numkMGTPE]|[eE][+-]?\d+)?$
                                 x-kubernetes-int-or-string: true
                                 maxLength: 64
                               memory:
@@ -1876,7 +1876,7 @@ spec:
                                 anyOf:
                                 - type: integer
                                 - type: string
-                                pattern: ^\+?([0-9]+(\.[0-9]*)?|\.[0-9]+)(([KMGTPE]i)|[numkMGTPE]|([eE][+-]?[0-9]+))?$
+                                pattern: ^\+?(\d+(\.\d*)?|\.\d+)([KMGTPE]i|[numkMGTPE]|[eE][+-]?\d+)?$
                                 x-kubernetes-int-or-string: true
                                 maxLength: 64
                           maxItems: 32
@@ -1886,20 +1886,20 @@ spec:
                           anyOf:
                           - type: integer
                           - type: string
-                          pattern: ^\+?([0-9]+(\.[0-9]*)?|\.[0-9]+)(([KMGTPE]i)|[numkMGTPE]|([eE][+-]?[0-9]+))?$
+                          pattern: ^\+?(\d+(\.\d*)?|\.\d+)([KMGTPE]i|[numkMGTPE]|[eE][+-]?\d+)?$
                           x-kubernetes-int-or-string: true
                           maxLength: 64
                         waitPerRequest:
                           description: 'Time per request spent waiting, such as for I/O, without using CPU. Default: 0s.'
                           type: string
                           maxLength: 64
-                          pattern: ^(0|(([0-9]+(\.[0-9]*)?|\.[0-9]+)(h|ms|us|µs|μs|ns|m|s))+)$
+                          pattern: ^(0|((\d+(\.\d*)?|\.\d+)(h|m|[muµμn]?s))+)$
                         memoryPerRequest:
                           description: 'Memory per request in flight, in bytes. Default: 0.'
                           anyOf:
                           - type: integer
                           - type: string
-                          pattern: ^\+?([0-9]+(\.[0-9]*)?|\.[0-9]+)(([KMGTPE]i)|[numkMGTPE]|([eE][+-]?[0-9]+))?$
+                          pattern: ^\+?(\d+(\.\d*)?|\.\d+)([KMGTPE]i|[numkMGTPE]|[eE][+-]?\d+)?$
                           x-kubernetes-int-or-string: true
                           maxLength: 64
                         threads:
@@ -1917,7 +1917,7 @@ spec:
                             and ingress-nginx.
                           type: string
                           maxLength: 64
-                          pattern: ^(0|(([0-9]+(\.[0-9]*)?|\.[0-9]+)(h|ms|us|µs|μs|ns|m|s))+)$
+                          pattern: ^(0|((\d+(\.\d*)?|\.\d+)(h|m|[muµμn]?s))+)$
                     worker:
                       description: Items from a queue.
                       type: object
@@ -1927,7 +1927,7 @@ spec:
                           anyOf:
                           - type: integer
                           - type: string
-                          pattern: ^\+?([0-9]+(\.[0-9]*)?|\.[0-9]+)(([KMGTPE]i)|[numkMGTPE]|([eE][+-]?[0-9]+))?$
+                          pattern: ^\+?(\d+(\.\d*)?|\.\d+)([KMGTPE]i|[numkMGTPE]|[eE][+-]?\d+)?$
                           x-kubernetes-int-or-string: true
                           maxLength: 64
                         memory:
@@ -1935,7 +1935,7 @@ spec:
                           anyOf:
                           - type: integer
                           - type: string
-                          pattern: ^\+?([0-9]+(\.[0-9]*)?|\.[0-9]+)(([KMGTPE]i)|[numkMGTPE]|([eE][+-]?[0-9]+))?$
+                          pattern: ^\+?(\d+(\.\d*)?|\.\d+)([KMGTPE]i|[numkMGTPE]|[eE][+-]?\d+)?$
                           x-kubernetes-int-or-string: true
                           maxLength: 64
                         memoryGrowthPerHour:
@@ -1943,7 +1943,7 @@ spec:
                           anyOf:
                           - type: integer
                           - type: string
-                          pattern: ^\+?([0-9]+(\.[0-9]*)?|\.[0-9]+)(([KMGTPE]i)|[numkMGTPE]|([eE][+-]?[0-9]+))?$
+                          pattern: ^\+?(\d+(\.\d*)?|\.\d+)([KMGTPE]i|[numkMGTPE]|[eE][+-]?\d+)?$
                           x-kubernetes-int-or-string: true
                           maxLength: 64
                         startup:
@@ -1955,7 +1955,7 @@ spec:
                               anyOf:
                               - type: integer
                               - type: string
-                              pattern: ^\+?([0-9]+(\.[0-9]*)?|\.[0-9]+)(([KMGTPE]i)|[numkMGTPE]|([eE][+-]?[0-9]+))?$
+                              pattern: ^\+?(\d+(\.\d*)?|\.\d+)([KMGTPE]i|[numkMGTPE]|[eE][+-]?\d+)?$
                               x-kubernetes-int-or-string: true
                               maxLength: 64
                             memory:
@@ -1963,7 +1963,7 @@ spec:
                               anyOf:
                               - type: integer
                               - type: string
-                              pattern: ^\+?([0-9]+(\.[0-9]*)?|\.[0-9]+)(([KMGTPE]i)|[numkMGTPE]|([eE][+-]?[0-9]+))?$
+                              pattern: ^\+?(\d+(\.\d*)?|\.\d+)([KMGTPE]i|[numkMGTPE]|[eE][+-]?\d+)?$
                               x-kubernetes-int-or-string: true
                               maxLength: 64
                         warmup:
@@ -1975,13 +1975,13 @@ spec:
                                 0s.'
                               type: string
                               maxLength: 64
-                              pattern: ^(0|(([0-9]+(\.[0-9]*)?|\.[0-9]+)(h|ms|us|µs|μs|ns|m|s))+)$
+                              pattern: ^(0|((\d+(\.\d*)?|\.\d+)(h|m|[muµμn]?s))+)$
                             factor:
                               description: 'Initial cost multiplier, at least 1. Default: 1.'
                               anyOf:
                               - type: integer
                               - type: string
-                              pattern: ^\+?([0-9]+(\.[0-9]*)?|\.[0-9]+)(([KMGTPE]i)|[numkMGTPE]|([eE][+-]?[0-9]+))?$
+                              pattern: ^\+?(\d+(\.\d*)?|\.\d+)([KMGTPE]i|[numkMGTPE]|[eE][+-]?\d+)?$
                               x-kubernetes-int-or-string: true
                               maxLength: 64
                         downstreams:
@@ -2017,7 +2017,7 @@ spec:
                                 anyOf:
                                 - type: integer
                                 - type: string
-                                pattern: ^\+?([0-9]+(\.[0-9]*)?|\.[0-9]+)(([KMGTPE]i)|[numkMGTPE]|([eE][+-]?[0-9]+))?$
+                                pattern: ^\+?(\d+(\.\d*)?|\.\d+)([KMGTPE]i|[numkMGTPE]|[eE][+-]?\d+)?$
                                 x-kubernetes-int-or-string: true
                                 maxLength: 64
                               idleCPU:
@@ -2025,7 +2025,7 @@ spec:
                                 anyOf:
                                 - type: integer
                                 - type: string
-                                pattern: ^\+?([0-9]+(\.[0-9]*)?|\.[0-9]+)(([KMGTPE]i)|[numkMGTPE]|([eE][+-]?[0-9]+))?$
+                                pattern: ^\+?(\d+(\.\d*)?|\.\d+)([KMGTPE]i|[numkMGTPE]|[eE][+-]?\d+)?$
                                 x-kubernetes-int-or-string: true
                                 maxLength: 64
                               memory:
@@ -2033,7 +2033,7 @@ spec:
                                 anyOf:
                                 - type: integer
                                 - type: string
-                                pattern: ^\+?([0-9]+(\.[0-9]*)?|\.[0-9]+)(([KMGTPE]i)|[numkMGTPE]|([eE][+-]?[0-9]+))?$
+                                pattern: ^\+?(\d+(\.\d*)?|\.\d+)([KMGTPE]i|[numkMGTPE]|[eE][+-]?\d+)?$
                                 x-kubernetes-int-or-string: true
                                 maxLength: 64
                           maxItems: 32
@@ -2043,7 +2043,7 @@ spec:
                           anyOf:
                           - type: integer
                           - type: string
-                          pattern: ^\+?([0-9]+(\.[0-9]*)?|\.[0-9]+)(([KMGTPE]i)|[numkMGTPE]|([eE][+-]?[0-9]+))?$
+                          pattern: ^\+?(\d+(\.\d*)?|\.\d+)([KMGTPE]i|[numkMGTPE]|[eE][+-]?\d+)?$
                           x-kubernetes-int-or-string: true
                           maxLength: 64
                         waitPerMessage:
@@ -2051,13 +2051,13 @@ spec:
                             be above zero. Default: 0s.'
                           type: string
                           maxLength: 64
-                          pattern: ^(0|(([0-9]+(\.[0-9]*)?|\.[0-9]+)(h|ms|us|µs|μs|ns|m|s))+)$
+                          pattern: ^(0|((\d+(\.\d*)?|\.\d+)(h|m|[muµμn]?s))+)$
                         memoryPerMessage:
                           description: 'Memory per message in flight, in bytes. Default: 0.'
                           anyOf:
                           - type: integer
                           - type: string
-                          pattern: ^\+?([0-9]+(\.[0-9]*)?|\.[0-9]+)(([KMGTPE]i)|[numkMGTPE]|([eE][+-]?[0-9]+))?$
+                          pattern: ^\+?(\d+(\.\d*)?|\.\d+)([KMGTPE]i|[numkMGTPE]|[eE][+-]?\d+)?$
                           x-kubernetes-int-or-string: true
                           maxLength: 64
                         concurrency:
@@ -2110,7 +2110,7 @@ spec:
                                   none. Default: 0s.'
                                 type: string
                                 maxLength: 64
-                                pattern: ^(0|(([0-9]+(\.[0-9]*)?|\.[0-9]+)(h|ms|us|µs|μs|ns|m|s))+)$
+                                pattern: ^(0|((\d+(\.\d*)?|\.\d+)(h|m|[muµμn]?s))+)$
                           maxItems: 32
                           x-kubernetes-list-type: atomic
                         mayBeFaster:
@@ -2150,31 +2150,31 @@ spec:
                               description: Median run time.
                               type: string
                               maxLength: 64
-                              pattern: ^(0|(([0-9]+(\.[0-9]*)?|\.[0-9]+)(h|ms|us|µs|μs|ns|m|s))+)$
+                              pattern: ^(0|((\d+(\.\d*)?|\.\d+)(h|m|[muµμn]?s))+)$
                             sigma:
                               description: 'Standard deviation of the logarithm of the run time; 0: constant. Default: 0.'
                               anyOf:
                               - type: integer
                               - type: string
-                              pattern: ^\+?([0-9]+(\.[0-9]*)?|\.[0-9]+)(([KMGTPE]i)|[numkMGTPE]|([eE][+-]?[0-9]+))?$
+                              pattern: ^\+?(\d+(\.\d*)?|\.\d+)([KMGTPE]i|[numkMGTPE]|[eE][+-]?\d+)?$
                               x-kubernetes-int-or-string: true
                               maxLength: 64
                             minimum:
                               description: 'Minimum run time. Default: 0s.'
                               type: string
                               maxLength: 64
-                              pattern: ^(0|(([0-9]+(\.[0-9]*)?|\.[0-9]+)(h|ms|us|µs|μs|ns|m|s))+)$
+                              pattern: ^(0|((\d+(\.\d*)?|\.\d+)(h|m|[muµμn]?s))+)$
                             maximum:
                               description: 'Maximum run time. Absent: no limit.'
                               type: string
                               maxLength: 64
-                              pattern: ^(0|(([0-9]+(\.[0-9]*)?|\.[0-9]+)(h|ms|us|µs|μs|ns|m|s))+)$
+                              pattern: ^(0|((\d+(\.\d*)?|\.\d+)(h|m|[muµμn]?s))+)$
                         cpu:
                           description: 'CPU demand of a running pod, in cores. Absent: its request.'
                           anyOf:
                           - type: integer
                           - type: string
-                          pattern: ^\+?([0-9]+(\.[0-9]*)?|\.[0-9]+)(([KMGTPE]i)|[numkMGTPE]|([eE][+-]?[0-9]+))?$
+                          pattern: ^\+?(\d+(\.\d*)?|\.\d+)([KMGTPE]i|[numkMGTPE]|[eE][+-]?\d+)?$
                           x-kubernetes-int-or-string: true
                           maxLength: 64
                         wait:
@@ -2182,7 +2182,7 @@ spec:
                           anyOf:
                           - type: integer
                           - type: string
-                          pattern: ^\+?([0-9]+(\.[0-9]*)?|\.[0-9]+)(([KMGTPE]i)|[numkMGTPE]|([eE][+-]?[0-9]+))?$
+                          pattern: ^\+?(\d+(\.\d*)?|\.\d+)([KMGTPE]i|[numkMGTPE]|[eE][+-]?\d+)?$
                           x-kubernetes-int-or-string: true
                           maxLength: 64
                         memory:
@@ -2190,7 +2190,7 @@ spec:
                           anyOf:
                           - type: integer
                           - type: string
-                          pattern: ^\+?([0-9]+(\.[0-9]*)?|\.[0-9]+)(([KMGTPE]i)|[numkMGTPE]|([eE][+-]?[0-9]+))?$
+                          pattern: ^\+?(\d+(\.\d*)?|\.\d+)([KMGTPE]i|[numkMGTPE]|[eE][+-]?\d+)?$
                           x-kubernetes-int-or-string: true
                           maxLength: 64
                     trace:
@@ -2208,13 +2208,13 @@ spec:
                           description: 'When the first event happens. Times count from the start of the run. Default: 0s.'
                           type: string
                           maxLength: 64
-                          pattern: ^(0|(([0-9]+(\.[0-9]*)?|\.[0-9]+)(h|ms|us|µs|μs|ns|m|s))+)$
+                          pattern: ^(0|((\d+(\.\d*)?|\.\d+)(h|m|[muµμn]?s))+)$
                         stretch:
                           description: 'Time stretch factor: 2 doubles the time between events. Default: 1.'
                           anyOf:
                           - type: integer
                           - type: string
-                          pattern: ^\+?([0-9]+(\.[0-9]*)?|\.[0-9]+)(([KMGTPE]i)|[numkMGTPE]|([eE][+-]?[0-9]+))?$
+                          pattern: ^\+?(\d+(\.\d*)?|\.\d+)([KMGTPE]i|[numkMGTPE]|[eE][+-]?\d+)?$
                           x-kubernetes-int-or-string: true
                           maxLength: 64
                     usage:
@@ -2226,7 +2226,7 @@ spec:
                           anyOf:
                           - type: integer
                           - type: string
-                          pattern: ^\+?([0-9]+(\.[0-9]*)?|\.[0-9]+)(([KMGTPE]i)|[numkMGTPE]|([eE][+-]?[0-9]+))?$
+                          pattern: ^\+?(\d+(\.\d*)?|\.\d+)([KMGTPE]i|[numkMGTPE]|[eE][+-]?\d+)?$
                           x-kubernetes-int-or-string: true
                           maxLength: 64
                         memory:
@@ -2234,7 +2234,7 @@ spec:
                           anyOf:
                           - type: integer
                           - type: string
-                          pattern: ^\+?([0-9]+(\.[0-9]*)?|\.[0-9]+)(([KMGTPE]i)|[numkMGTPE]|([eE][+-]?[0-9]+))?$
+                          pattern: ^\+?(\d+(\.\d*)?|\.\d+)([KMGTPE]i|[numkMGTPE]|[eE][+-]?\d+)?$
                           x-kubernetes-int-or-string: true
                           maxLength: 64
                         memoryGrowthPerHour:
@@ -2242,7 +2242,7 @@ spec:
                           anyOf:
                           - type: integer
                           - type: string
-                          pattern: ^\+?([0-9]+(\.[0-9]*)?|\.[0-9]+)(([KMGTPE]i)|[numkMGTPE]|([eE][+-]?[0-9]+))?$
+                          pattern: ^\+?(\d+(\.\d*)?|\.\d+)([KMGTPE]i|[numkMGTPE]|[eE][+-]?\d+)?$
                           x-kubernetes-int-or-string: true
                           maxLength: 64
                         startup:
@@ -2254,7 +2254,7 @@ spec:
                               anyOf:
                               - type: integer
                               - type: string
-                              pattern: ^\+?([0-9]+(\.[0-9]*)?|\.[0-9]+)(([KMGTPE]i)|[numkMGTPE]|([eE][+-]?[0-9]+))?$
+                              pattern: ^\+?(\d+(\.\d*)?|\.\d+)([KMGTPE]i|[numkMGTPE]|[eE][+-]?\d+)?$
                               x-kubernetes-int-or-string: true
                               maxLength: 64
                             memory:
@@ -2262,7 +2262,7 @@ spec:
                               anyOf:
                               - type: integer
                               - type: string
-                              pattern: ^\+?([0-9]+(\.[0-9]*)?|\.[0-9]+)(([KMGTPE]i)|[numkMGTPE]|([eE][+-]?[0-9]+))?$
+                              pattern: ^\+?(\d+(\.\d*)?|\.\d+)([KMGTPE]i|[numkMGTPE]|[eE][+-]?\d+)?$
                               x-kubernetes-int-or-string: true
                               maxLength: 64
                         warmup:
@@ -2274,13 +2274,13 @@ spec:
                                 0s.'
                               type: string
                               maxLength: 64
-                              pattern: ^(0|(([0-9]+(\.[0-9]*)?|\.[0-9]+)(h|ms|us|µs|μs|ns|m|s))+)$
+                              pattern: ^(0|((\d+(\.\d*)?|\.\d+)(h|m|[muµμn]?s))+)$
                             factor:
                               description: 'Initial cost multiplier, at least 1. Default: 1.'
                               anyOf:
                               - type: integer
                               - type: string
-                              pattern: ^\+?([0-9]+(\.[0-9]*)?|\.[0-9]+)(([KMGTPE]i)|[numkMGTPE]|([eE][+-]?[0-9]+))?$
+                              pattern: ^\+?(\d+(\.\d*)?|\.\d+)([KMGTPE]i|[numkMGTPE]|[eE][+-]?\d+)?$
                               x-kubernetes-int-or-string: true
                               maxLength: 64
                         downstreams:
@@ -2316,7 +2316,7 @@ spec:
                                 anyOf:
                                 - type: integer
                                 - type: string
-                                pattern: ^\+?([0-9]+(\.[0-9]*)?|\.[0-9]+)(([KMGTPE]i)|[numkMGTPE]|([eE][+-]?[0-9]+))?$
+                                pattern: ^\+?(\d+(\.\d*)?|\.\d+)([KMGTPE]i|[numkMGTPE]|[eE][+-]?\d+)?$
                                 x-kubernetes-int-or-string: true
                                 maxLength: 64
                               idleCPU:
@@ -2324,7 +2324,7 @@ spec:
                                 anyOf:
                                 - type: integer
                                 - type: string
-                                pattern: ^\+?([0-9]+(\.[0-9]*)?|\.[0-9]+)(([KMGTPE]i)|[numkMGTPE]|([eE][+-]?[0-9]+))?$
+                                pattern: ^\+?(\d+(\.\d*)?|\.\d+)([KMGTPE]i|[numkMGTPE]|[eE][+-]?\d+)?$
                                 x-kubernetes-int-or-string: true
                                 maxLength: 64
                               memory:
@@ -2332,7 +2332,7 @@ spec:
                                 anyOf:
                                 - type: integer
                                 - type: string
-                                pattern: ^\+?([0-9]+(\.[0-9]*)?|\.[0-9]+)(([KMGTPE]i)|[numkMGTPE]|([eE][+-]?[0-9]+))?$
+                                pattern: ^\+?(\d+(\.\d*)?|\.\d+)([KMGTPE]i|[numkMGTPE]|[eE][+-]?\d+)?$
                                 x-kubernetes-int-or-string: true
                                 maxLength: 64
                           maxItems: 32
@@ -2364,7 +2364,7 @@ spec:
                                   anyOf:
                                   - type: integer
                                   - type: string
-                                  pattern: ^\+?([0-9]+(\.[0-9]*)?|\.[0-9]+)(([KMGTPE]i)|[numkMGTPE]|([eE][+-]?[0-9]+))?$
+                                  pattern: ^\+?(\d+(\.\d*)?|\.\d+)([KMGTPE]i|[numkMGTPE]|[eE][+-]?\d+)?$
                                   x-kubernetes-int-or-string: true
                                   maxLength: 64
                             steps:
@@ -2387,13 +2387,13 @@ spec:
                                         description: When. Times count from the start of the run.
                                         type: string
                                         maxLength: 64
-                                        pattern: ^(0|(([0-9]+(\.[0-9]*)?|\.[0-9]+)(h|ms|us|µs|μs|ns|m|s))+)$
+                                        pattern: ^(0|((\d+(\.\d*)?|\.\d+)(h|m|[muµμn]?s))+)$
                                       value:
                                         description: The rate from then on.
                                         anyOf:
                                         - type: integer
                                         - type: string
-                                        pattern: ^\+?([0-9]+(\.[0-9]*)?|\.[0-9]+)(([KMGTPE]i)|[numkMGTPE]|([eE][+-]?[0-9]+))?$
+                                        pattern: ^\+?(\d+(\.\d*)?|\.\d+)([KMGTPE]i|[numkMGTPE]|[eE][+-]?\d+)?$
                                         x-kubernetes-int-or-string: true
                                         maxLength: 64
                                   maxItems: 100000
@@ -2415,7 +2415,7 @@ spec:
                                   anyOf:
                                   - type: integer
                                   - type: string
-                                  pattern: ^\+?([0-9]+(\.[0-9]*)?|\.[0-9]+)(([KMGTPE]i)|[numkMGTPE]|([eE][+-]?[0-9]+))?$
+                                  pattern: ^\+?(\d+(\.\d*)?|\.\d+)([KMGTPE]i|[numkMGTPE]|[eE][+-]?\d+)?$
                                   x-kubernetes-int-or-string: true
                                   maxLength: 64
                                 end:
@@ -2423,7 +2423,7 @@ spec:
                                   anyOf:
                                   - type: integer
                                   - type: string
-                                  pattern: ^\+?([0-9]+(\.[0-9]*)?|\.[0-9]+)(([KMGTPE]i)|[numkMGTPE]|([eE][+-]?[0-9]+))?$
+                                  pattern: ^\+?(\d+(\.\d*)?|\.\d+)([KMGTPE]i|[numkMGTPE]|[eE][+-]?\d+)?$
                                   x-kubernetes-int-or-string: true
                                   maxLength: 64
                                 at:
@@ -2431,12 +2431,12 @@ spec:
                                     0s.'
                                   type: string
                                   maxLength: 64
-                                  pattern: ^(0|(([0-9]+(\.[0-9]*)?|\.[0-9]+)(h|ms|us|µs|μs|ns|m|s))+)$
+                                  pattern: ^(0|((\d+(\.\d*)?|\.\d+)(h|m|[muµμn]?s))+)$
                                 over:
                                   description: Duration of the ramp.
                                   type: string
                                   maxLength: 64
-                                  pattern: ^(0|(([0-9]+(\.[0-9]*)?|\.[0-9]+)(h|ms|us|µs|μs|ns|m|s))+)$
+                                  pattern: ^(0|((\d+(\.\d*)?|\.\d+)(h|m|[muµμn]?s))+)$
                             diurnal:
                               description: A repeating daily cycle.
                               type: object
@@ -2449,7 +2449,7 @@ spec:
                                   anyOf:
                                   - type: integer
                                   - type: string
-                                  pattern: ^\+?([0-9]+(\.[0-9]*)?|\.[0-9]+)(([KMGTPE]i)|[numkMGTPE]|([eE][+-]?[0-9]+))?$
+                                  pattern: ^\+?(\d+(\.\d*)?|\.\d+)([KMGTPE]i|[numkMGTPE]|[eE][+-]?\d+)?$
                                   x-kubernetes-int-or-string: true
                                   maxLength: 64
                                 high:
@@ -2457,33 +2457,33 @@ spec:
                                   anyOf:
                                   - type: integer
                                   - type: string
-                                  pattern: ^\+?([0-9]+(\.[0-9]*)?|\.[0-9]+)(([KMGTPE]i)|[numkMGTPE]|([eE][+-]?[0-9]+))?$
+                                  pattern: ^\+?(\d+(\.\d*)?|\.\d+)([KMGTPE]i|[numkMGTPE]|[eE][+-]?\d+)?$
                                   x-kubernetes-int-or-string: true
                                   maxLength: 64
                                 peak:
                                   description: 'Time of day of the peak, in simulated UTC time. Default: 14h.'
                                   type: string
                                   maxLength: 64
-                                  pattern: ^(0|(([0-9]+(\.[0-9]*)?|\.[0-9]+)(h|ms|us|µs|μs|ns|m|s))+)$
+                                  pattern: ^(0|((\d+(\.\d*)?|\.\d+)(h|m|[muµμn]?s))+)$
                                 period:
                                   description: 'Length of one cycle. Default: 24h.'
                                   type: string
                                   maxLength: 64
-                                  pattern: ^(0|(([0-9]+(\.[0-9]*)?|\.[0-9]+)(h|ms|us|µs|μs|ns|m|s))+)$
+                                  pattern: ^(0|((\d+(\.\d*)?|\.\d+)(h|m|[muµμn]?s))+)$
                                 noise:
                                   description: 'Standard deviation of the noise as a share of the value: each noiseStep has
                                     its own factor, never below 0. Default: 0.'
                                   anyOf:
                                   - type: integer
                                   - type: string
-                                  pattern: ^\+?([0-9]+(\.[0-9]*)?|\.[0-9]+)(([KMGTPE]i)|[numkMGTPE]|([eE][+-]?[0-9]+))?$
+                                  pattern: ^\+?(\d+(\.\d*)?|\.\d+)([KMGTPE]i|[numkMGTPE]|[eE][+-]?\d+)?$
                                   x-kubernetes-int-or-string: true
                                   maxLength: 64
                                 noiseStep:
                                   description: 'How long each noise factor lasts. Default: 1m.'
                                   type: string
                                   maxLength: 64
-                                  pattern: ^(0|(([0-9]+(\.[0-9]*)?|\.[0-9]+)(h|ms|us|µs|μs|ns|m|s))+)$
+                                  pattern: ^(0|((\d+(\.\d*)?|\.\d+)(h|m|[muµμn]?s))+)$
                             csv:
                               description: A recorded series from a file.
                               type: object
@@ -2513,7 +2513,7 @@ spec:
                                   anyOf:
                                   - type: integer
                                   - type: string
-                                  pattern: ^\+?([0-9]+(\.[0-9]*)?|\.[0-9]+)(([KMGTPE]i)|[numkMGTPE]|([eE][+-]?[0-9]+))?$
+                                  pattern: ^\+?(\d+(\.\d*)?|\.\d+)([KMGTPE]i|[numkMGTPE]|[eE][+-]?\d+)?$
                                   x-kubernetes-int-or-string: true
                                   maxLength: 64
                                 interpolate:
@@ -2524,18 +2524,18 @@ spec:
                                   description: 'Time to skip at the beginning of the series. Default: 0s.'
                                   type: string
                                   maxLength: 64
-                                  pattern: ^(0|(([0-9]+(\.[0-9]*)?|\.[0-9]+)(h|ms|us|µs|μs|ns|m|s))+)$
+                                  pattern: ^(0|((\d+(\.\d*)?|\.\d+)(h|m|[muµμn]?s))+)$
                                 length:
                                   description: 'Length of the series to use. Absent: all of it.'
                                   type: string
                                   maxLength: 64
-                                  pattern: ^(0|(([0-9]+(\.[0-9]*)?|\.[0-9]+)(h|ms|us|µs|μs|ns|m|s))+)$
+                                  pattern: ^(0|((\d+(\.\d*)?|\.\d+)(h|m|[muµμn]?s))+)$
                                 stretch:
                                   description: 'Time stretch factor: 2 replays the series at half speed. Default: 1.'
                                   anyOf:
                                   - type: integer
                                   - type: string
-                                  pattern: ^\+?([0-9]+(\.[0-9]*)?|\.[0-9]+)(([KMGTPE]i)|[numkMGTPE]|([eE][+-]?[0-9]+))?$
+                                  pattern: ^\+?(\d+(\.\d*)?|\.\d+)([KMGTPE]i|[numkMGTPE]|[eE][+-]?\d+)?$
                                   x-kubernetes-int-or-string: true
                                   maxLength: 64
                                 repeat:
@@ -2559,14 +2559,14 @@ spec:
                                   description: 'Bin width for files with one row per request. Default: 1s.'
                                   type: string
                                   maxLength: 64
-                                  pattern: ^(0|(([0-9]+(\.[0-9]*)?|\.[0-9]+)(h|ms|us|µs|μs|ns|m|s))+)$
+                                  pattern: ^(0|((\d+(\.\d*)?|\.\d+)(h|m|[muµμn]?s))+)$
                                 contextCost:
                                   description: 'Cost of one context token. If both token costs are 0, requests are counted.
                                     Default: 0.'
                                   anyOf:
                                   - type: integer
                                   - type: string
-                                  pattern: ^\+?([0-9]+(\.[0-9]*)?|\.[0-9]+)(([KMGTPE]i)|[numkMGTPE]|([eE][+-]?[0-9]+))?$
+                                  pattern: ^\+?(\d+(\.\d*)?|\.\d+)([KMGTPE]i|[numkMGTPE]|[eE][+-]?\d+)?$
                                   x-kubernetes-int-or-string: true
                                   maxLength: 64
                                 generatedCost:
@@ -2574,20 +2574,20 @@ spec:
                                   anyOf:
                                   - type: integer
                                   - type: string
-                                  pattern: ^\+?([0-9]+(\.[0-9]*)?|\.[0-9]+)(([KMGTPE]i)|[numkMGTPE]|([eE][+-]?[0-9]+))?$
+                                  pattern: ^\+?(\d+(\.\d*)?|\.\d+)([KMGTPE]i|[numkMGTPE]|[eE][+-]?\d+)?$
                                   x-kubernetes-int-or-string: true
                                   maxLength: 64
                             per:
                               description: 'The time unit of the rate: 1s for requests per second. Default: 1s.'
                               type: string
                               maxLength: 64
-                              pattern: ^(0|(([0-9]+(\.[0-9]*)?|\.[0-9]+)(h|ms|us|µs|μs|ns|m|s))+)$
+                              pattern: ^(0|((\d+(\.\d*)?|\.\d+)(h|m|[muµμn]?s))+)$
                             scale:
                               description: 'Multiplies all values. Default: 1.'
                               anyOf:
                               - type: integer
                               - type: string
-                              pattern: ^\+?([0-9]+(\.[0-9]*)?|\.[0-9]+)(([KMGTPE]i)|[numkMGTPE]|([eE][+-]?[0-9]+))?$
+                              pattern: ^\+?(\d+(\.\d*)?|\.\d+)([KMGTPE]i|[numkMGTPE]|[eE][+-]?\d+)?$
                               x-kubernetes-int-or-string: true
                               maxLength: 64
                             spikes:
@@ -2605,23 +2605,23 @@ spec:
                                     description: When it begins. Times count from the start of the run.
                                     type: string
                                     maxLength: 64
-                                    pattern: ^(0|(([0-9]+(\.[0-9]*)?|\.[0-9]+)(h|ms|us|µs|μs|ns|m|s))+)$
+                                    pattern: ^(0|((\d+(\.\d*)?|\.\d+)(h|m|[muµμn]?s))+)$
                                   duration:
                                     description: How long it lasts, rise and fall included.
                                     type: string
                                     maxLength: 64
-                                    pattern: ^(0|(([0-9]+(\.[0-9]*)?|\.[0-9]+)(h|ms|us|µs|μs|ns|m|s))+)$
+                                    pattern: ^(0|((\d+(\.\d*)?|\.\d+)(h|m|[muµμn]?s))+)$
                                   rise:
                                     description: 'How long it takes to rise, and to fall again. Default: 0s.'
                                     type: string
                                     maxLength: 64
-                                    pattern: ^(0|(([0-9]+(\.[0-9]*)?|\.[0-9]+)(h|ms|us|µs|μs|ns|m|s))+)$
+                                    pattern: ^(0|((\d+(\.\d*)?|\.\d+)(h|m|[muµμn]?s))+)$
                                   height:
                                     description: How much it adds, in the unit of the series.
                                     anyOf:
                                     - type: integer
                                     - type: string
-                                    pattern: ^\+?([0-9]+(\.[0-9]*)?|\.[0-9]+)(([KMGTPE]i)|[numkMGTPE]|([eE][+-]?[0-9]+))?$
+                                    pattern: ^\+?(\d+(\.\d*)?|\.\d+)([KMGTPE]i|[numkMGTPE]|[eE][+-]?\d+)?$
                                     x-kubernetes-int-or-string: true
                                     maxLength: 64
                               maxItems: 256
@@ -2632,7 +2632,7 @@ spec:
                           anyOf:
                           - type: integer
                           - type: string
-                          pattern: ^\+?([0-9]+(\.[0-9]*)?|\.[0-9]+)(([KMGTPE]i)|[numkMGTPE]|([eE][+-]?[0-9]+))?$
+                          pattern: ^\+?(\d+(\.\d*)?|\.\d+)([KMGTPE]i|[numkMGTPE]|[eE][+-]?\d+)?$
                           x-kubernetes-int-or-string: true
                           maxLength: 64
                         worstPod:
@@ -2645,7 +2645,7 @@ spec:
                               anyOf:
                               - type: integer
                               - type: string
-                              pattern: ^\+?([0-9]+(\.[0-9]*)?|\.[0-9]+)(([KMGTPE]i)|[numkMGTPE]|([eE][+-]?[0-9]+))?$
+                              pattern: ^\+?(\d+(\.\d*)?|\.\d+)([KMGTPE]i|[numkMGTPE]|[eE][+-]?\d+)?$
                               x-kubernetes-int-or-string: true
                               maxLength: 64
                             containers:
@@ -2668,7 +2668,7 @@ spec:
                                     anyOf:
                                     - type: integer
                                     - type: string
-                                    pattern: ^\+?([0-9]+(\.[0-9]*)?|\.[0-9]+)(([KMGTPE]i)|[numkMGTPE]|([eE][+-]?[0-9]+))?$
+                                    pattern: ^\+?(\d+(\.\d*)?|\.\d+)([KMGTPE]i|[numkMGTPE]|[eE][+-]?\d+)?$
                                     x-kubernetes-int-or-string: true
                                     maxLength: 64
                                   memorySeries:
@@ -2698,7 +2698,7 @@ spec:
                                             anyOf:
                                             - type: integer
                                             - type: string
-                                            pattern: ^\+?([0-9]+(\.[0-9]*)?|\.[0-9]+)(([KMGTPE]i)|[numkMGTPE]|([eE][+-]?[0-9]+))?$
+                                            pattern: ^\+?(\d+(\.\d*)?|\.\d+)([KMGTPE]i|[numkMGTPE]|[eE][+-]?\d+)?$
                                             x-kubernetes-int-or-string: true
                                             maxLength: 64
                                       steps:
@@ -2721,13 +2721,13 @@ spec:
                                                   description: When. Times count from the start of the run.
                                                   type: string
                                                   maxLength: 64
-                                                  pattern: ^(0|(([0-9]+(\.[0-9]*)?|\.[0-9]+)(h|ms|us|µs|μs|ns|m|s))+)$
+                                                  pattern: ^(0|((\d+(\.\d*)?|\.\d+)(h|m|[muµμn]?s))+)$
                                                 value:
                                                   description: The rate from then on.
                                                   anyOf:
                                                   - type: integer
                                                   - type: string
-                                                  pattern: ^\+?([0-9]+(\.[0-9]*)?|\.[0-9]+)(([KMGTPE]i)|[numkMGTPE]|([eE][+-]?[0-9]+))?$
+                                                  pattern: ^\+?(\d+(\.\d*)?|\.\d+)([KMGTPE]i|[numkMGTPE]|[eE][+-]?\d+)?$
                                                   x-kubernetes-int-or-string: true
                                                   maxLength: 64
                                             maxItems: 100000
@@ -2750,7 +2750,7 @@ spec:
                                             anyOf:
                                             - type: integer
                                             - type: string
-                                            pattern: ^\+?([0-9]+(\.[0-9]*)?|\.[0-9]+)(([KMGTPE]i)|[numkMGTPE]|([eE][+-]?[0-9]+))?$
+                                            pattern: ^\+?(\d+(\.\d*)?|\.\d+)([KMGTPE]i|[numkMGTPE]|[eE][+-]?\d+)?$
                                             x-kubernetes-int-or-string: true
                                             maxLength: 64
                                           end:
@@ -2758,7 +2758,7 @@ spec:
                                             anyOf:
                                             - type: integer
                                             - type: string
-                                            pattern: ^\+?([0-9]+(\.[0-9]*)?|\.[0-9]+)(([KMGTPE]i)|[numkMGTPE]|([eE][+-]?[0-9]+))?$
+                                            pattern: ^\+?(\d+(\.\d*)?|\.\d+)([KMGTPE]i|[numkMGTPE]|[eE][+-]?\d+)?$
                                             x-kubernetes-int-or-string: true
                                             maxLength: 64
                                           at:
@@ -2766,12 +2766,12 @@ spec:
                                               Default: 0s.'
                                             type: string
                                             maxLength: 64
-                                            pattern: ^(0|(([0-9]+(\.[0-9]*)?|\.[0-9]+)(h|ms|us|µs|μs|ns|m|s))+)$
+                                            pattern: ^(0|((\d+(\.\d*)?|\.\d+)(h|m|[muµμn]?s))+)$
                                           over:
                                             description: Duration of the ramp.
                                             type: string
                                             maxLength: 64
-                                            pattern: ^(0|(([0-9]+(\.[0-9]*)?|\.[0-9]+)(h|ms|us|µs|μs|ns|m|s))+)$
+                                            pattern: ^(0|((\d+(\.\d*)?|\.\d+)(h|m|[muµμn]?s))+)$
                                       diurnal:
                                         description: A repeating daily cycle.
                                         type: object
@@ -2784,7 +2784,7 @@ spec:
                                             anyOf:
                                             - type: integer
                                             - type: string
-                                            pattern: ^\+?([0-9]+(\.[0-9]*)?|\.[0-9]+)(([KMGTPE]i)|[numkMGTPE]|([eE][+-]?[0-9]+))?$
+                                            pattern: ^\+?(\d+(\.\d*)?|\.\d+)([KMGTPE]i|[numkMGTPE]|[eE][+-]?\d+)?$
                                             x-kubernetes-int-or-string: true
                                             maxLength: 64
                                           high:
@@ -2792,33 +2792,33 @@ spec:
                                             anyOf:
                                             - type: integer
                                             - type: string
-                                            pattern: ^\+?([0-9]+(\.[0-9]*)?|\.[0-9]+)(([KMGTPE]i)|[numkMGTPE]|([eE][+-]?[0-9]+))?$
+                                            pattern: ^\+?(\d+(\.\d*)?|\.\d+)([KMGTPE]i|[numkMGTPE]|[eE][+-]?\d+)?$
                                             x-kubernetes-int-or-string: true
                                             maxLength: 64
                                           peak:
                                             description: 'Time of day of the peak, in simulated UTC time. Default: 14h.'
                                             type: string
                                             maxLength: 64
-                                            pattern: ^(0|(([0-9]+(\.[0-9]*)?|\.[0-9]+)(h|ms|us|µs|μs|ns|m|s))+)$
+                                            pattern: ^(0|((\d+(\.\d*)?|\.\d+)(h|m|[muµμn]?s))+)$
                                           period:
                                             description: 'Length of one cycle. Default: 24h.'
                                             type: string
                                             maxLength: 64
-                                            pattern: ^(0|(([0-9]+(\.[0-9]*)?|\.[0-9]+)(h|ms|us|µs|μs|ns|m|s))+)$
+                                            pattern: ^(0|((\d+(\.\d*)?|\.\d+)(h|m|[muµμn]?s))+)$
                                           noise:
                                             description: 'Standard deviation of the noise as a share of the value: each noiseStep
                                               has its own factor, never below 0. Default: 0.'
                                             anyOf:
                                             - type: integer
                                             - type: string
-                                            pattern: ^\+?([0-9]+(\.[0-9]*)?|\.[0-9]+)(([KMGTPE]i)|[numkMGTPE]|([eE][+-]?[0-9]+))?$
+                                            pattern: ^\+?(\d+(\.\d*)?|\.\d+)([KMGTPE]i|[numkMGTPE]|[eE][+-]?\d+)?$
                                             x-kubernetes-int-or-string: true
                                             maxLength: 64
                                           noiseStep:
                                             description: 'How long each noise factor lasts. Default: 1m.'
                                             type: string
                                             maxLength: 64
-                                            pattern: ^(0|(([0-9]+(\.[0-9]*)?|\.[0-9]+)(h|ms|us|µs|μs|ns|m|s))+)$
+                                            pattern: ^(0|((\d+(\.\d*)?|\.\d+)(h|m|[muµμn]?s))+)$
                                       csv:
                                         description: A recorded series from a file.
                                         type: object
@@ -2849,7 +2849,7 @@ spec:
                                             anyOf:
                                             - type: integer
                                             - type: string
-                                            pattern: ^\+?([0-9]+(\.[0-9]*)?|\.[0-9]+)(([KMGTPE]i)|[numkMGTPE]|([eE][+-]?[0-9]+))?$
+                                            pattern: ^\+?(\d+(\.\d*)?|\.\d+)([KMGTPE]i|[numkMGTPE]|[eE][+-]?\d+)?$
                                             x-kubernetes-int-or-string: true
                                             maxLength: 64
                                           interpolate:
@@ -2860,19 +2860,19 @@ spec:
                                             description: 'Time to skip at the beginning of the series. Default: 0s.'
                                             type: string
                                             maxLength: 64
-                                            pattern: ^(0|(([0-9]+(\.[0-9]*)?|\.[0-9]+)(h|ms|us|µs|μs|ns|m|s))+)$
+                                            pattern: ^(0|((\d+(\.\d*)?|\.\d+)(h|m|[muµμn]?s))+)$
                                           length:
                                             description: 'Length of the series to use. Absent: all of it.'
                                             type: string
                                             maxLength: 64
-                                            pattern: ^(0|(([0-9]+(\.[0-9]*)?|\.[0-9]+)(h|ms|us|µs|μs|ns|m|s))+)$
+                                            pattern: ^(0|((\d+(\.\d*)?|\.\d+)(h|m|[muµμn]?s))+)$
                                           stretch:
                                             description: 'Time stretch factor: 2 replays the series at half speed. Default:
                                               1.'
                                             anyOf:
                                             - type: integer
                                             - type: string
-                                            pattern: ^\+?([0-9]+(\.[0-9]*)?|\.[0-9]+)(([KMGTPE]i)|[numkMGTPE]|([eE][+-]?[0-9]+))?$
+                                            pattern: ^\+?(\d+(\.\d*)?|\.\d+)([KMGTPE]i|[numkMGTPE]|[eE][+-]?\d+)?$
                                             x-kubernetes-int-or-string: true
                                             maxLength: 64
                                           repeat:
@@ -2897,14 +2897,14 @@ spec:
                                             description: 'Bin width for files with one row per request. Default: 1s.'
                                             type: string
                                             maxLength: 64
-                                            pattern: ^(0|(([0-9]+(\.[0-9]*)?|\.[0-9]+)(h|ms|us|µs|μs|ns|m|s))+)$
+                                            pattern: ^(0|((\d+(\.\d*)?|\.\d+)(h|m|[muµμn]?s))+)$
                                           contextCost:
                                             description: 'Cost of one context token. If both token costs are 0, requests are
                                               counted. Default: 0.'
                                             anyOf:
                                             - type: integer
                                             - type: string
-                                            pattern: ^\+?([0-9]+(\.[0-9]*)?|\.[0-9]+)(([KMGTPE]i)|[numkMGTPE]|([eE][+-]?[0-9]+))?$
+                                            pattern: ^\+?(\d+(\.\d*)?|\.\d+)([KMGTPE]i|[numkMGTPE]|[eE][+-]?\d+)?$
                                             x-kubernetes-int-or-string: true
                                             maxLength: 64
                                           generatedCost:
@@ -2912,20 +2912,20 @@ spec:
                                             anyOf:
                                             - type: integer
                                             - type: string
-                                            pattern: ^\+?([0-9]+(\.[0-9]*)?|\.[0-9]+)(([KMGTPE]i)|[numkMGTPE]|([eE][+-]?[0-9]+))?$
+                                            pattern: ^\+?(\d+(\.\d*)?|\.\d+)([KMGTPE]i|[numkMGTPE]|[eE][+-]?\d+)?$
                                             x-kubernetes-int-or-string: true
                                             maxLength: 64
                                       per:
                                         description: 'The time unit of the rate: 1s for requests per second. Default: 1s.'
                                         type: string
                                         maxLength: 64
-                                        pattern: ^(0|(([0-9]+(\.[0-9]*)?|\.[0-9]+)(h|ms|us|µs|μs|ns|m|s))+)$
+                                        pattern: ^(0|((\d+(\.\d*)?|\.\d+)(h|m|[muµμn]?s))+)$
                                       scale:
                                         description: 'Multiplies all values. Default: 1.'
                                         anyOf:
                                         - type: integer
                                         - type: string
-                                        pattern: ^\+?([0-9]+(\.[0-9]*)?|\.[0-9]+)(([KMGTPE]i)|[numkMGTPE]|([eE][+-]?[0-9]+))?$
+                                        pattern: ^\+?(\d+(\.\d*)?|\.\d+)([KMGTPE]i|[numkMGTPE]|[eE][+-]?\d+)?$
                                         x-kubernetes-int-or-string: true
                                         maxLength: 64
                                       spikes:
@@ -2943,23 +2943,23 @@ spec:
                                               description: When it begins. Times count from the start of the run.
                                               type: string
                                               maxLength: 64
-                                              pattern: ^(0|(([0-9]+(\.[0-9]*)?|\.[0-9]+)(h|ms|us|µs|μs|ns|m|s))+)$
+                                              pattern: ^(0|((\d+(\.\d*)?|\.\d+)(h|m|[muµμn]?s))+)$
                                             duration:
                                               description: How long it lasts, rise and fall included.
                                               type: string
                                               maxLength: 64
-                                              pattern: ^(0|(([0-9]+(\.[0-9]*)?|\.[0-9]+)(h|ms|us|µs|μs|ns|m|s))+)$
+                                              pattern: ^(0|((\d+(\.\d*)?|\.\d+)(h|m|[muµμn]?s))+)$
                                             rise:
                                               description: 'How long it takes to rise, and to fall again. Default: 0s.'
                                               type: string
                                               maxLength: 64
-                                              pattern: ^(0|(([0-9]+(\.[0-9]*)?|\.[0-9]+)(h|ms|us|µs|μs|ns|m|s))+)$
+                                              pattern: ^(0|((\d+(\.\d*)?|\.\d+)(h|m|[muµμn]?s))+)$
                                             height:
                                               description: How much it adds, in the unit of the series.
                                               anyOf:
                                               - type: integer
                                               - type: string
-                                              pattern: ^\+?([0-9]+(\.[0-9]*)?|\.[0-9]+)(([KMGTPE]i)|[numkMGTPE]|([eE][+-]?[0-9]+))?$
+                                              pattern: ^\+?(\d+(\.\d*)?|\.\d+)([KMGTPE]i|[numkMGTPE]|[eE][+-]?\d+)?$
                                               x-kubernetes-int-or-string: true
                                               maxLength: 64
                                         maxItems: 256
@@ -2970,7 +2970,7 @@ spec:
                                     anyOf:
                                     - type: integer
                                     - type: string
-                                    pattern: ^\+?([0-9]+(\.[0-9]*)?|\.[0-9]+)(([KMGTPE]i)|[numkMGTPE]|([eE][+-]?[0-9]+))?$
+                                    pattern: ^\+?(\d+(\.\d*)?|\.\d+)([KMGTPE]i|[numkMGTPE]|[eE][+-]?\d+)?$
                                     x-kubernetes-int-or-string: true
                                     maxLength: 64
                                   highWaterMark:
@@ -2979,7 +2979,7 @@ spec:
                                     anyOf:
                                     - type: integer
                                     - type: string
-                                    pattern: ^\+?([0-9]+(\.[0-9]*)?|\.[0-9]+)(([KMGTPE]i)|[numkMGTPE]|([eE][+-]?[0-9]+))?$
+                                    pattern: ^\+?(\d+(\.\d*)?|\.\d+)([KMGTPE]i|[numkMGTPE]|[eE][+-]?\d+)?$
                                     x-kubernetes-int-or-string: true
                                     maxLength: 64
                                   spikes:
@@ -2996,13 +2996,13 @@ spec:
                                           description: When. Times count from the start of the run.
                                           type: string
                                           maxLength: 64
-                                          pattern: ^(0|(([0-9]+(\.[0-9]*)?|\.[0-9]+)(h|ms|us|µs|μs|ns|m|s))+)$
+                                          pattern: ^(0|((\d+(\.\d*)?|\.\d+)(h|m|[muµμn]?s))+)$
                                         memory:
                                           description: What the container needed at least. A lower limit kills it.
                                           anyOf:
                                           - type: integer
                                           - type: string
-                                          pattern: ^\+?([0-9]+(\.[0-9]*)?|\.[0-9]+)(([KMGTPE]i)|[numkMGTPE]|([eE][+-]?[0-9]+))?$
+                                          pattern: ^\+?(\d+(\.\d*)?|\.\d+)([KMGTPE]i|[numkMGTPE]|[eE][+-]?\d+)?$
                                           x-kubernetes-int-or-string: true
                                           maxLength: 64
                                     maxItems: 300
@@ -3034,7 +3034,7 @@ spec:
                                 anyOf:
                                 - type: integer
                                 - type: string
-                                pattern: ^\+?([0-9]+(\.[0-9]*)?|\.[0-9]+)(([KMGTPE]i)|[numkMGTPE]|([eE][+-]?[0-9]+))?$
+                                pattern: ^\+?(\d+(\.\d*)?|\.\d+)([KMGTPE]i|[numkMGTPE]|[eE][+-]?\d+)?$
                                 x-kubernetes-int-or-string: true
                                 maxLength: 64
                               spread:
@@ -3042,7 +3042,7 @@ spec:
                                 anyOf:
                                 - type: integer
                                 - type: string
-                                pattern: ^\+?([0-9]+(\.[0-9]*)?|\.[0-9]+)(([KMGTPE]i)|[numkMGTPE]|([eE][+-]?[0-9]+))?$
+                                pattern: ^\+?(\d+(\.\d*)?|\.\d+)([KMGTPE]i|[numkMGTPE]|[eE][+-]?\d+)?$
                                 x-kubernetes-int-or-string: true
                                 maxLength: 64
                               threads:
@@ -3050,7 +3050,7 @@ spec:
                                 anyOf:
                                 - type: integer
                                 - type: string
-                                pattern: ^\+?([0-9]+(\.[0-9]*)?|\.[0-9]+)(([KMGTPE]i)|[numkMGTPE]|([eE][+-]?[0-9]+))?$
+                                pattern: ^\+?(\d+(\.\d*)?|\.\d+)([KMGTPE]i|[numkMGTPE]|[eE][+-]?\d+)?$
                                 x-kubernetes-int-or-string: true
                                 maxLength: 64
                               smallest:
@@ -3058,7 +3058,7 @@ spec:
                                 anyOf:
                                 - type: integer
                                 - type: string
-                                pattern: ^\+?([0-9]+(\.[0-9]*)?|\.[0-9]+)(([KMGTPE]i)|[numkMGTPE]|([eE][+-]?[0-9]+))?$
+                                pattern: ^\+?(\d+(\.\d*)?|\.\d+)([KMGTPE]i|[numkMGTPE]|[eE][+-]?\d+)?$
                                 x-kubernetes-int-or-string: true
                                 maxLength: 64
                               largest:
@@ -3067,7 +3067,7 @@ spec:
                                 anyOf:
                                 - type: integer
                                 - type: string
-                                pattern: ^\+?([0-9]+(\.[0-9]*)?|\.[0-9]+)(([KMGTPE]i)|[numkMGTPE]|([eE][+-]?[0-9]+))?$
+                                pattern: ^\+?(\d+(\.\d*)?|\.\d+)([KMGTPE]i|[numkMGTPE]|[eE][+-]?\d+)?$
                                 x-kubernetes-int-or-string: true
                                 maxLength: 64
                               alwaysActive:
@@ -3082,7 +3082,7 @@ spec:
                           anyOf:
                           - type: integer
                           - type: string
-                          pattern: ^\+?([0-9]+(\.[0-9]*)?|\.[0-9]+)(([KMGTPE]i)|[numkMGTPE]|([eE][+-]?[0-9]+))?$
+                          pattern: ^\+?(\d+(\.\d*)?|\.\d+)([KMGTPE]i|[numkMGTPE]|[eE][+-]?\d+)?$
                           x-kubernetes-int-or-string: true
                           maxLength: 64
                         throttled:
@@ -3130,7 +3130,7 @@ spec:
                                         anyOf:
                                         - type: integer
                                         - type: string
-                                        pattern: ^\+?([0-9]+(\.[0-9]*)?|\.[0-9]+)(([KMGTPE]i)|[numkMGTPE]|([eE][+-]?[0-9]+))?$
+                                        pattern: ^\+?(\d+(\.\d*)?|\.\d+)([KMGTPE]i|[numkMGTPE]|[eE][+-]?\d+)?$
                                         x-kubernetes-int-or-string: true
                                         maxLength: 64
                                   steps:
@@ -3153,13 +3153,13 @@ spec:
                                               description: When. Times count from the start of the run.
                                               type: string
                                               maxLength: 64
-                                              pattern: ^(0|(([0-9]+(\.[0-9]*)?|\.[0-9]+)(h|ms|us|µs|μs|ns|m|s))+)$
+                                              pattern: ^(0|((\d+(\.\d*)?|\.\d+)(h|m|[muµμn]?s))+)$
                                             value:
                                               description: The rate from then on.
                                               anyOf:
                                               - type: integer
                                               - type: string
-                                              pattern: ^\+?([0-9]+(\.[0-9]*)?|\.[0-9]+)(([KMGTPE]i)|[numkMGTPE]|([eE][+-]?[0-9]+))?$
+                                              pattern: ^\+?(\d+(\.\d*)?|\.\d+)([KMGTPE]i|[numkMGTPE]|[eE][+-]?\d+)?$
                                               x-kubernetes-int-or-string: true
                                               maxLength: 64
                                         maxItems: 100000
@@ -3181,7 +3181,7 @@ spec:
                                         anyOf:
                                         - type: integer
                                         - type: string
-                                        pattern: ^\+?([0-9]+(\.[0-9]*)?|\.[0-9]+)(([KMGTPE]i)|[numkMGTPE]|([eE][+-]?[0-9]+))?$
+                                        pattern: ^\+?(\d+(\.\d*)?|\.\d+)([KMGTPE]i|[numkMGTPE]|[eE][+-]?\d+)?$
                                         x-kubernetes-int-or-string: true
                                         maxLength: 64
                                       end:
@@ -3189,7 +3189,7 @@ spec:
                                         anyOf:
                                         - type: integer
                                         - type: string
-                                        pattern: ^\+?([0-9]+(\.[0-9]*)?|\.[0-9]+)(([KMGTPE]i)|[numkMGTPE]|([eE][+-]?[0-9]+))?$
+                                        pattern: ^\+?(\d+(\.\d*)?|\.\d+)([KMGTPE]i|[numkMGTPE]|[eE][+-]?\d+)?$
                                         x-kubernetes-int-or-string: true
                                         maxLength: 64
                                       at:
@@ -3197,12 +3197,12 @@ spec:
                                           0s.'
                                         type: string
                                         maxLength: 64
-                                        pattern: ^(0|(([0-9]+(\.[0-9]*)?|\.[0-9]+)(h|ms|us|µs|μs|ns|m|s))+)$
+                                        pattern: ^(0|((\d+(\.\d*)?|\.\d+)(h|m|[muµμn]?s))+)$
                                       over:
                                         description: Duration of the ramp.
                                         type: string
                                         maxLength: 64
-                                        pattern: ^(0|(([0-9]+(\.[0-9]*)?|\.[0-9]+)(h|ms|us|µs|μs|ns|m|s))+)$
+                                        pattern: ^(0|((\d+(\.\d*)?|\.\d+)(h|m|[muµμn]?s))+)$
                                   diurnal:
                                     description: A repeating daily cycle.
                                     type: object
@@ -3215,7 +3215,7 @@ spec:
                                         anyOf:
                                         - type: integer
                                         - type: string
-                                        pattern: ^\+?([0-9]+(\.[0-9]*)?|\.[0-9]+)(([KMGTPE]i)|[numkMGTPE]|([eE][+-]?[0-9]+))?$
+                                        pattern: ^\+?(\d+(\.\d*)?|\.\d+)([KMGTPE]i|[numkMGTPE]|[eE][+-]?\d+)?$
                                         x-kubernetes-int-or-string: true
                                         maxLength: 64
                                       high:
@@ -3223,33 +3223,33 @@ spec:
                                         anyOf:
                                         - type: integer
                                         - type: string
-                                        pattern: ^\+?([0-9]+(\.[0-9]*)?|\.[0-9]+)(([KMGTPE]i)|[numkMGTPE]|([eE][+-]?[0-9]+))?$
+                                        pattern: ^\+?(\d+(\.\d*)?|\.\d+)([KMGTPE]i|[numkMGTPE]|[eE][+-]?\d+)?$
                                         x-kubernetes-int-or-string: true
                                         maxLength: 64
                                       peak:
                                         description: 'Time of day of the peak, in simulated UTC time. Default: 14h.'
                                         type: string
                                         maxLength: 64
-                                        pattern: ^(0|(([0-9]+(\.[0-9]*)?|\.[0-9]+)(h|ms|us|µs|μs|ns|m|s))+)$
+                                        pattern: ^(0|((\d+(\.\d*)?|\.\d+)(h|m|[muµμn]?s))+)$
                                       period:
                                         description: 'Length of one cycle. Default: 24h.'
                                         type: string
                                         maxLength: 64
-                                        pattern: ^(0|(([0-9]+(\.[0-9]*)?|\.[0-9]+)(h|ms|us|µs|μs|ns|m|s))+)$
+                                        pattern: ^(0|((\d+(\.\d*)?|\.\d+)(h|m|[muµμn]?s))+)$
                                       noise:
                                         description: 'Standard deviation of the noise as a share of the value: each noiseStep
                                           has its own factor, never below 0. Default: 0.'
                                         anyOf:
                                         - type: integer
                                         - type: string
-                                        pattern: ^\+?([0-9]+(\.[0-9]*)?|\.[0-9]+)(([KMGTPE]i)|[numkMGTPE]|([eE][+-]?[0-9]+))?$
+                                        pattern: ^\+?(\d+(\.\d*)?|\.\d+)([KMGTPE]i|[numkMGTPE]|[eE][+-]?\d+)?$
                                         x-kubernetes-int-or-string: true
                                         maxLength: 64
                                       noiseStep:
                                         description: 'How long each noise factor lasts. Default: 1m.'
                                         type: string
                                         maxLength: 64
-                                        pattern: ^(0|(([0-9]+(\.[0-9]*)?|\.[0-9]+)(h|ms|us|µs|μs|ns|m|s))+)$
+                                        pattern: ^(0|((\d+(\.\d*)?|\.\d+)(h|m|[muµμn]?s))+)$
                                   csv:
                                     description: A recorded series from a file.
                                     type: object
@@ -3280,7 +3280,7 @@ spec:
                                         anyOf:
                                         - type: integer
                                         - type: string
-                                        pattern: ^\+?([0-9]+(\.[0-9]*)?|\.[0-9]+)(([KMGTPE]i)|[numkMGTPE]|([eE][+-]?[0-9]+))?$
+                                        pattern: ^\+?(\d+(\.\d*)?|\.\d+)([KMGTPE]i|[numkMGTPE]|[eE][+-]?\d+)?$
                                         x-kubernetes-int-or-string: true
                                         maxLength: 64
                                       interpolate:
@@ -3291,18 +3291,18 @@ spec:
                                         description: 'Time to skip at the beginning of the series. Default: 0s.'
                                         type: string
                                         maxLength: 64
-                                        pattern: ^(0|(([0-9]+(\.[0-9]*)?|\.[0-9]+)(h|ms|us|µs|μs|ns|m|s))+)$
+                                        pattern: ^(0|((\d+(\.\d*)?|\.\d+)(h|m|[muµμn]?s))+)$
                                       length:
                                         description: 'Length of the series to use. Absent: all of it.'
                                         type: string
                                         maxLength: 64
-                                        pattern: ^(0|(([0-9]+(\.[0-9]*)?|\.[0-9]+)(h|ms|us|µs|μs|ns|m|s))+)$
+                                        pattern: ^(0|((\d+(\.\d*)?|\.\d+)(h|m|[muµμn]?s))+)$
                                       stretch:
                                         description: 'Time stretch factor: 2 replays the series at half speed. Default: 1.'
                                         anyOf:
                                         - type: integer
                                         - type: string
-                                        pattern: ^\+?([0-9]+(\.[0-9]*)?|\.[0-9]+)(([KMGTPE]i)|[numkMGTPE]|([eE][+-]?[0-9]+))?$
+                                        pattern: ^\+?(\d+(\.\d*)?|\.\d+)([KMGTPE]i|[numkMGTPE]|[eE][+-]?\d+)?$
                                         x-kubernetes-int-or-string: true
                                         maxLength: 64
                                       repeat:
@@ -3326,14 +3326,14 @@ spec:
                                         description: 'Bin width for files with one row per request. Default: 1s.'
                                         type: string
                                         maxLength: 64
-                                        pattern: ^(0|(([0-9]+(\.[0-9]*)?|\.[0-9]+)(h|ms|us|µs|μs|ns|m|s))+)$
+                                        pattern: ^(0|((\d+(\.\d*)?|\.\d+)(h|m|[muµμn]?s))+)$
                                       contextCost:
                                         description: 'Cost of one context token. If both token costs are 0, requests are counted.
                                           Default: 0.'
                                         anyOf:
                                         - type: integer
                                         - type: string
-                                        pattern: ^\+?([0-9]+(\.[0-9]*)?|\.[0-9]+)(([KMGTPE]i)|[numkMGTPE]|([eE][+-]?[0-9]+))?$
+                                        pattern: ^\+?(\d+(\.\d*)?|\.\d+)([KMGTPE]i|[numkMGTPE]|[eE][+-]?\d+)?$
                                         x-kubernetes-int-or-string: true
                                         maxLength: 64
                                       generatedCost:
@@ -3341,20 +3341,20 @@ spec:
                                         anyOf:
                                         - type: integer
                                         - type: string
-                                        pattern: ^\+?([0-9]+(\.[0-9]*)?|\.[0-9]+)(([KMGTPE]i)|[numkMGTPE]|([eE][+-]?[0-9]+))?$
+                                        pattern: ^\+?(\d+(\.\d*)?|\.\d+)([KMGTPE]i|[numkMGTPE]|[eE][+-]?\d+)?$
                                         x-kubernetes-int-or-string: true
                                         maxLength: 64
                                   per:
                                     description: 'The time unit of the rate: 1s for requests per second. Default: 1s.'
                                     type: string
                                     maxLength: 64
-                                    pattern: ^(0|(([0-9]+(\.[0-9]*)?|\.[0-9]+)(h|ms|us|µs|μs|ns|m|s))+)$
+                                    pattern: ^(0|((\d+(\.\d*)?|\.\d+)(h|m|[muµμn]?s))+)$
                                   scale:
                                     description: 'Multiplies all values. Default: 1.'
                                     anyOf:
                                     - type: integer
                                     - type: string
-                                    pattern: ^\+?([0-9]+(\.[0-9]*)?|\.[0-9]+)(([KMGTPE]i)|[numkMGTPE]|([eE][+-]?[0-9]+))?$
+                                    pattern: ^\+?(\d+(\.\d*)?|\.\d+)([KMGTPE]i|[numkMGTPE]|[eE][+-]?\d+)?$
                                     x-kubernetes-int-or-string: true
                                     maxLength: 64
                                   spikes:
@@ -3372,23 +3372,23 @@ spec:
                                           description: When it begins. Times count from the start of the run.
                                           type: string
                                           maxLength: 64
-                                          pattern: ^(0|(([0-9]+(\.[0-9]*)?|\.[0-9]+)(h|ms|us|µs|μs|ns|m|s))+)$
+                                          pattern: ^(0|((\d+(\.\d*)?|\.\d+)(h|m|[muµμn]?s))+)$
                                         duration:
                                           description: How long it lasts, rise and fall included.
                                           type: string
                                           maxLength: 64
-                                          pattern: ^(0|(([0-9]+(\.[0-9]*)?|\.[0-9]+)(h|ms|us|µs|μs|ns|m|s))+)$
+                                          pattern: ^(0|((\d+(\.\d*)?|\.\d+)(h|m|[muµμn]?s))+)$
                                         rise:
                                           description: 'How long it takes to rise, and to fall again. Default: 0s.'
                                           type: string
                                           maxLength: 64
-                                          pattern: ^(0|(([0-9]+(\.[0-9]*)?|\.[0-9]+)(h|ms|us|µs|μs|ns|m|s))+)$
+                                          pattern: ^(0|((\d+(\.\d*)?|\.\d+)(h|m|[muµμn]?s))+)$
                                         height:
                                           description: How much it adds, in the unit of the series.
                                           anyOf:
                                           - type: integer
                                           - type: string
-                                          pattern: ^\+?([0-9]+(\.[0-9]*)?|\.[0-9]+)(([KMGTPE]i)|[numkMGTPE]|([eE][+-]?[0-9]+))?$
+                                          pattern: ^\+?(\d+(\.\d*)?|\.\d+)([KMGTPE]i|[numkMGTPE]|[eE][+-]?\d+)?$
                                           x-kubernetes-int-or-string: true
                                           maxLength: 64
                                     maxItems: 256
@@ -3411,7 +3411,7 @@ spec:
                   anyOf:
                   - type: integer
                   - type: string
-                  pattern: ^\+?([0-9]+(\.[0-9]*)?|\.[0-9]+)(([KMGTPE]i)|[numkMGTPE]|([eE][+-]?[0-9]+))?$
+                  pattern: ^\+?(\d+(\.\d*)?|\.\d+)([KMGTPE]i|[numkMGTPE]|[eE][+-]?\d+)?$
                   x-kubernetes-int-or-string: true
                   maxLength: 64
                 maxProperties: 100000
@@ -3458,7 +3458,7 @@ spec:
                           description: Time for which a request holds a connection.
                           type: string
                           maxLength: 64
-                          pattern: ^(0|(([0-9]+(\.[0-9]*)?|\.[0-9]+)(h|ms|us|µs|μs|ns|m|s))+)$
+                          pattern: ^(0|((\d+(\.\d*)?|\.\d+)(h|m|[muµμn]?s))+)$
                     quota:
                       description: A rate limit on calls.
                       type: object
@@ -3470,20 +3470,20 @@ spec:
                           anyOf:
                           - type: integer
                           - type: string
-                          pattern: ^\+?([0-9]+(\.[0-9]*)?|\.[0-9]+)(([KMGTPE]i)|[numkMGTPE]|([eE][+-]?[0-9]+))?$
+                          pattern: ^\+?(\d+(\.\d*)?|\.\d+)([KMGTPE]i|[numkMGTPE]|[eE][+-]?\d+)?$
                           x-kubernetes-int-or-string: true
                           maxLength: 64
                         per:
                           description: 'The period of the rate limit. Default: 1s.'
                           type: string
                           maxLength: 64
-                          pattern: ^(0|(([0-9]+(\.[0-9]*)?|\.[0-9]+)(h|ms|us|µs|μs|ns|m|s))+)$
+                          pattern: ^(0|((\d+(\.\d*)?|\.\d+)(h|m|[muµμn]?s))+)$
                         calls:
                           description: 'Calls that one request needs. Default: 1.'
                           anyOf:
                           - type: integer
                           - type: string
-                          pattern: ^\+?([0-9]+(\.[0-9]*)?|\.[0-9]+)(([KMGTPE]i)|[numkMGTPE]|([eE][+-]?[0-9]+))?$
+                          pattern: ^\+?(\d+(\.\d*)?|\.\d+)([KMGTPE]i|[numkMGTPE]|[eE][+-]?\d+)?$
                           x-kubernetes-int-or-string: true
                           maxLength: 64
                     partitions:
@@ -3511,14 +3511,14 @@ spec:
                         description: Time between two measurements of a container. Default from kubelet v1.37.2, defaultHousekeepingInterval.
                         type: string
                         maxLength: 64
-                        pattern: ^(0|(([0-9]+(\.[0-9]*)?|\.[0-9]+)(h|ms|us|µs|μs|ns|m|s))+)$
+                        pattern: ^(0|((\d+(\.\d*)?|\.\d+)(h|m|[muµμn]?s))+)$
                       jitter:
                         description: 'Each wait is between interval and (1 + jitter) times interval; 0: a fixed interval.
                           Default from cAdvisor.'
                         anyOf:
                         - type: integer
                         - type: string
-                        pattern: ^\+?([0-9]+(\.[0-9]*)?|\.[0-9]+)(([KMGTPE]i)|[numkMGTPE]|([eE][+-]?[0-9]+))?$
+                        pattern: ^\+?(\d+(\.\d*)?|\.\d+)([KMGTPE]i|[numkMGTPE]|[eE][+-]?\d+)?$
                         x-kubernetes-int-or-string: true
                         maxLength: 64
                   server:
@@ -3530,19 +3530,19 @@ spec:
                           of metrics-server v0.9.0 (the flag's own is 60s).
                         type: string
                         maxLength: 64
-                        pattern: ^(0|(([0-9]+(\.[0-9]*)?|\.[0-9]+)(h|ms|us|µs|μs|ns|m|s))+)$
+                        pattern: ^(0|((\d+(\.\d*)?|\.\d+)(h|m|[muµμn]?s))+)$
                       requestTimeout:
                         description: Time a kubelet has to answer (--kubelet-request-timeout). Default from metrics-server
                           v0.9.0.
                         type: string
                         maxLength: 64
-                        pattern: ^(0|(([0-9]+(\.[0-9]*)?|\.[0-9]+)(h|ms|us|µs|μs|ns|m|s))+)$
+                        pattern: ^(0|((\d+(\.\d*)?|\.\d+)(h|m|[muµμn]?s))+)$
                       phase:
                         description: 'Time of the first scrape. Absent: drawn from the seed, because it depends on when metrics-server
                           started.'
                         type: string
                         maxLength: 64
-                        pattern: ^(0|(([0-9]+(\.[0-9]*)?|\.[0-9]+)(h|ms|us|µs|μs|ns|m|s))+)$
+                        pattern: ^(0|((\d+(\.\d*)?|\.\d+)(h|m|[muµμn]?s))+)$
                       chance:
                         description: Failed node scrapes and delayed scrape rounds.
                         type: object
@@ -3552,7 +3552,7 @@ spec:
                             anyOf:
                             - type: integer
                             - type: string
-                            pattern: ^\+?([0-9]+(\.[0-9]*)?|\.[0-9]+)(([KMGTPE]i)|[numkMGTPE]|([eE][+-]?[0-9]+))?$
+                            pattern: ^\+?(\d+(\.\d*)?|\.\d+)([KMGTPE]i|[numkMGTPE]|[eE][+-]?\d+)?$
                             x-kubernetes-int-or-string: true
                             maxLength: 64
                           late:
@@ -3560,14 +3560,14 @@ spec:
                             anyOf:
                             - type: integer
                             - type: string
-                            pattern: ^\+?([0-9]+(\.[0-9]*)?|\.[0-9]+)(([KMGTPE]i)|[numkMGTPE]|([eE][+-]?[0-9]+))?$
+                            pattern: ^\+?(\d+(\.\d*)?|\.\d+)([KMGTPE]i|[numkMGTPE]|[eE][+-]?\d+)?$
                             x-kubernetes-int-or-string: true
                             maxLength: 64
                           lateBy:
                             description: 'How late. Default: 0s.'
                             type: string
                             maxLength: 64
-                            pattern: ^(0|(([0-9]+(\.[0-9]*)?|\.[0-9]+)(h|ms|us|µs|μs|ns|m|s))+)$
+                            pattern: ^(0|((\d+(\.\d*)?|\.\d+)(h|m|[muµμn]?s))+)$
                   prometheus:
                     description: Prometheus.
                     type: object
@@ -3576,12 +3576,12 @@ spec:
                         description: Time between two scrapes of a target. Default from Prometheus' global.scrape_interval.
                         type: string
                         maxLength: 64
-                        pattern: ^(0|(([0-9]+(\.[0-9]*)?|\.[0-9]+)(h|ms|us|µs|μs|ns|m|s))+)$
+                        pattern: ^(0|((\d+(\.\d*)?|\.\d+)(h|m|[muµμn]?s))+)$
                       lookback:
                         description: Samples older than this count as missing. Default from Prometheus' --query.lookback-delta.
                         type: string
                         maxLength: 64
-                        pattern: ^(0|(([0-9]+(\.[0-9]*)?|\.[0-9]+)(h|ms|us|µs|μs|ns|m|s))+)$
+                        pattern: ^(0|((\d+(\.\d*)?|\.\d+)(h|m|[muµμn]?s))+)$
                       chance:
                         description: Scrapes of single targets that fail or are late.
                         type: object
@@ -3591,7 +3591,7 @@ spec:
                             anyOf:
                             - type: integer
                             - type: string
-                            pattern: ^\+?([0-9]+(\.[0-9]*)?|\.[0-9]+)(([KMGTPE]i)|[numkMGTPE]|([eE][+-]?[0-9]+))?$
+                            pattern: ^\+?(\d+(\.\d*)?|\.\d+)([KMGTPE]i|[numkMGTPE]|[eE][+-]?\d+)?$
                             x-kubernetes-int-or-string: true
                             maxLength: 64
                           late:
@@ -3599,14 +3599,14 @@ spec:
                             anyOf:
                             - type: integer
                             - type: string
-                            pattern: ^\+?([0-9]+(\.[0-9]*)?|\.[0-9]+)(([KMGTPE]i)|[numkMGTPE]|([eE][+-]?[0-9]+))?$
+                            pattern: ^\+?(\d+(\.\d*)?|\.\d+)([KMGTPE]i|[numkMGTPE]|[eE][+-]?\d+)?$
                             x-kubernetes-int-or-string: true
                             maxLength: 64
                           lateBy:
                             description: 'How late. Default: 0s.'
                             type: string
                             maxLength: 64
-                            pattern: ^(0|(([0-9]+(\.[0-9]*)?|\.[0-9]+)(h|ms|us|µs|μs|ns|m|s))+)$
+                            pattern: ^(0|((\d+(\.\d*)?|\.\d+)(h|m|[muµμn]?s))+)$
                   adapter:
                     description: prometheus-adapter.
                     type: object
@@ -3616,13 +3616,13 @@ spec:
                           --metrics-relist-interval.
                         type: string
                         maxLength: 64
-                        pattern: ^(0|(([0-9]+(\.[0-9]*)?|\.[0-9]+)(h|ms|us|µs|μs|ns|m|s))+)$
+                        pattern: ^(0|((\d+(\.\d*)?|\.\d+)(h|m|[muµμn]?s))+)$
                       maxAge:
                         description: 'How old a series'' newest sample may be for a relist to find it. Absent: the relist
                           interval, as with --metrics-max-age.'
                         type: string
                         maxLength: 64
-                        pattern: ^(0|(([0-9]+(\.[0-9]*)?|\.[0-9]+)(h|ms|us|µs|μs|ns|m|s))+)$
+                        pattern: ^(0|((\d+(\.\d*)?|\.\d+)(h|m|[muµμn]?s))+)$
                   sources:
                     description: Custom and external metrics.
                     type: array
@@ -3668,7 +3668,7 @@ spec:
                             needs two samples.'
                           type: string
                           maxLength: 64
-                          pattern: ^(0|(([0-9]+(\.[0-9]*)?|\.[0-9]+)(h|ms|us|µs|μs|ns|m|s))+)$
+                          pattern: ^(0|((\d+(\.\d*)?|\.\d+)(h|m|[muµμn]?s))+)$
                         labels:
                           description: Labels of the series, for metric selectors.
                           type: object
@@ -3691,7 +3691,7 @@ spec:
                           description: 'Maximum sample age for whenStale: Error. Default: 5m.'
                           type: string
                           maxLength: 64
-                          pattern: ^(0|(([0-9]+(\.[0-9]*)?|\.[0-9]+)(h|ms|us|µs|μs|ns|m|s))+)$
+                          pattern: ^(0|((\d+(\.\d*)?|\.\d+)(h|m|[muµμn]?s))+)$
                     maxItems: 1000
                     x-kubernetes-list-type: atomic
                   outages:
@@ -3710,12 +3710,12 @@ spec:
                           description: When it begins, from the start of the run.
                           type: string
                           maxLength: 64
-                          pattern: ^(0|(([0-9]+(\.[0-9]*)?|\.[0-9]+)(h|ms|us|µs|μs|ns|m|s))+)$
+                          pattern: ^(0|((\d+(\.\d*)?|\.\d+)(h|m|[muµμn]?s))+)$
                         duration:
                           description: How long it lasts.
                           type: string
                           maxLength: 64
-                          pattern: ^(0|(([0-9]+(\.[0-9]*)?|\.[0-9]+)(h|ms|us|µs|μs|ns|m|s))+)$
+                          pattern: ^(0|((\d+(\.\d*)?|\.\d+)(h|m|[muµμn]?s))+)$
                         api:
                           description: 'Resource: the metrics-server API. Custom: the adapter''s custom and external metrics
                             APIs.'
@@ -3764,7 +3764,7 @@ spec:
                           anyOf:
                           - type: integer
                           - type: string
-                          pattern: ^\+?([0-9]+(\.[0-9]*)?|\.[0-9]+)(([KMGTPE]i)|[numkMGTPE]|([eE][+-]?[0-9]+))?$
+                          pattern: ^\+?(\d+(\.\d*)?|\.\d+)([KMGTPE]i|[numkMGTPE]|[eE][+-]?\d+)?$
                           x-kubernetes-int-or-string: true
                           maxLength: 64
                         missing:
@@ -3777,7 +3777,7 @@ spec:
                     anyOf:
                     - type: integer
                     - type: string
-                    pattern: ^\+?([0-9]+(\.[0-9]*)?|\.[0-9]+)(([KMGTPE]i)|[numkMGTPE]|([eE][+-]?[0-9]+))?$
+                    pattern: ^\+?(\d+(\.\d*)?|\.\d+)([KMGTPE]i|[numkMGTPE]|[eE][+-]?\d+)?$
                     x-kubernetes-int-or-string: true
                     maxLength: 64
                   pullRate:
@@ -3786,7 +3786,7 @@ spec:
                     anyOf:
                     - type: integer
                     - type: string
-                    pattern: ^\+?([0-9]+(\.[0-9]*)?|\.[0-9]+)(([KMGTPE]i)|[numkMGTPE]|([eE][+-]?[0-9]+))?$
+                    pattern: ^\+?(\d+(\.\d*)?|\.\d+)([KMGTPE]i|[numkMGTPE]|[eE][+-]?\d+)?$
                     x-kubernetes-int-or-string: true
                     maxLength: 64
                   pullSigma:
@@ -3795,7 +3795,7 @@ spec:
                     anyOf:
                     - type: integer
                     - type: string
-                    pattern: ^\+?([0-9]+(\.[0-9]*)?|\.[0-9]+)(([KMGTPE]i)|[numkMGTPE]|([eE][+-]?[0-9]+))?$
+                    pattern: ^\+?(\d+(\.\d*)?|\.\d+)([KMGTPE]i|[numkMGTPE]|[eE][+-]?\d+)?$
                     x-kubernetes-int-or-string: true
                     maxLength: 64
                   serializeImagePulls:
@@ -3812,7 +3812,7 @@ spec:
                     anyOf:
                     - type: integer
                     - type: string
-                    pattern: ^\+?([0-9]+(\.[0-9]*)?|\.[0-9]+)(([KMGTPE]i)|[numkMGTPE]|([eE][+-]?[0-9]+))?$
+                    pattern: ^\+?(\d+(\.\d*)?|\.\d+)([KMGTPE]i|[numkMGTPE]|[eE][+-]?\d+)?$
                     x-kubernetes-int-or-string: true
                     maxLength: 64
                   registryBurst:
@@ -3825,23 +3825,23 @@ spec:
                       to 2 s.'
                     type: string
                     maxLength: 64
-                    pattern: ^(0|(([0-9]+(\.[0-9]*)?|\.[0-9]+)(h|ms|us|µs|μs|ns|m|s))+)$
+                    pattern: ^(0|((\d+(\.\d*)?|\.\d+)(h|m|[muµμn]?s))+)$
                   sandboxMax:
                     description: 'Maximum time for that setup; times are uniformly distributed. Default from reported start-ups:
                       0.5 to 2 s.'
                     type: string
                     maxLength: 64
-                    pattern: ^(0|(([0-9]+(\.[0-9]*)?|\.[0-9]+)(h|ms|us|µs|μs|ns|m|s))+)$
+                    pattern: ^(0|((\d+(\.\d*)?|\.\d+)(h|m|[muµμn]?s))+)$
                   containerStart:
                     description: 'Time from the image being available until the container runs. Default: 0s.'
                     type: string
                     maxLength: 64
-                    pattern: ^(0|(([0-9]+(\.[0-9]*)?|\.[0-9]+)(h|ms|us|µs|μs|ns|m|s))+)$
+                    pattern: ^(0|((\d+(\.\d*)?|\.\d+)(h|m|[muµμn]?s))+)$
                   plegRelist:
                     description: Interval at which kubelet polls container states. Default from kubelet v1.37.2.
                     type: string
                     maxLength: 64
-                    pattern: ^(0|(([0-9]+(\.[0-9]*)?|\.[0-9]+)(h|ms|us|µs|μs|ns|m|s))+)$
+                    pattern: ^(0|((\d+(\.\d*)?|\.\d+)(h|m|[muµμn]?s))+)$
                   startups:
                     description: Applications that take time to start. All others respond immediately.
                     type: array
@@ -3886,20 +3886,20 @@ spec:
                           description: Median time from container start until the application responds.
                           type: string
                           maxLength: 64
-                          pattern: ^(0|(([0-9]+(\.[0-9]*)?|\.[0-9]+)(h|ms|us|µs|μs|ns|m|s))+)$
+                          pattern: ^(0|((\d+(\.\d*)?|\.\d+)(h|m|[muµμn]?s))+)$
                         sigma:
                           description: 'Standard deviation of its logarithm; 0: always the same. Default: 0.'
                           anyOf:
                           - type: integer
                           - type: string
-                          pattern: ^\+?([0-9]+(\.[0-9]*)?|\.[0-9]+)(([KMGTPE]i)|[numkMGTPE]|([eE][+-]?[0-9]+))?$
+                          pattern: ^\+?(\d+(\.\d*)?|\.\d+)([KMGTPE]i|[numkMGTPE]|[eE][+-]?\d+)?$
                           x-kubernetes-int-or-string: true
                           maxLength: 64
                         stop:
                           description: 'Time from SIGTERM to exit, capped by the grace period. Default: 0s.'
                           type: string
                           maxLength: 64
-                          pattern: ^(0|(([0-9]+(\.[0-9]*)?|\.[0-9]+)(h|ms|us|µs|μs|ns|m|s))+)$
+                          pattern: ^(0|((\d+(\.\d*)?|\.\d+)(h|m|[muµμn]?s))+)$
                     maxItems: 20000
                     x-kubernetes-list-type: atomic
               volumes:
@@ -3911,25 +3911,25 @@ spec:
                       p99 4 s.'
                     type: string
                     maxLength: 64
-                    pattern: ^(0|(([0-9]+(\.[0-9]*)?|\.[0-9]+)(h|ms|us|µs|μs|ns|m|s))+)$
+                    pattern: ^(0|((\d+(\.\d*)?|\.\d+)(h|m|[muµμn]?s))+)$
                   attach:
                     description: 'Time to attach a volume to a node. Default from the EBS CSI driver''s measurements: mostly
                       1 to 4 s.'
                     type: string
                     maxLength: 64
-                    pattern: ^(0|(([0-9]+(\.[0-9]*)?|\.[0-9]+)(h|ms|us|µs|μs|ns|m|s))+)$
+                    pattern: ^(0|((\d+(\.\d*)?|\.\d+)(h|m|[muµμn]?s))+)$
                   detach:
                     description: Time to detach it. Default from the EBS CSI driver's measurements.
                     type: string
                     maxLength: 64
-                    pattern: ^(0|(([0-9]+(\.[0-9]*)?|\.[0-9]+)(h|ms|us|µs|μs|ns|m|s))+)$
+                    pattern: ^(0|((\d+(\.\d*)?|\.\d+)(h|m|[muµμn]?s))+)$
                   sigma:
                     description: 'Standard deviation of the logarithm of these times; 0: always the same. Default from the
                       EBS CSI driver''s measurements.'
                     anyOf:
                     - type: integer
                     - type: string
-                    pattern: ^\+?([0-9]+(\.[0-9]*)?|\.[0-9]+)(([KMGTPE]i)|[numkMGTPE]|([eE][+-]?[0-9]+))?$
+                    pattern: ^\+?(\d+(\.\d*)?|\.\d+)([KMGTPE]i|[numkMGTPE]|[eE][+-]?\d+)?$
                     x-kubernetes-int-or-string: true
                     maxLength: 64
                   attachLimit:
@@ -3950,7 +3950,7 @@ spec:
                     anyOf:
                     - type: integer
                     - type: string
-                    pattern: ^\+?([0-9]+(\.[0-9]*)?|\.[0-9]+)(([KMGTPE]i)|[numkMGTPE]|([eE][+-]?[0-9]+))?$
+                    pattern: ^\+?(\d+(\.\d*)?|\.\d+)([KMGTPE]i|[numkMGTPE]|[eE][+-]?\d+)?$
                     x-kubernetes-int-or-string: true
                     maxLength: 64
                   clientBurst:
@@ -3963,7 +3963,7 @@ spec:
                     description: 'Delay from a write until watchers see it. Default: 0s.'
                     type: string
                     maxLength: 64
-                    pattern: ^(0|(([0-9]+(\.[0-9]*)?|\.[0-9]+)(h|ms|us|µs|μs|ns|m|s))+)$
+                    pattern: ^(0|((\d+(\.\d*)?|\.\d+)(h|m|[muµμn]?s))+)$
                   hpa:
                     description: The HPA controller.
                     type: object
@@ -3973,14 +3973,14 @@ spec:
                           kube-controller-manager v1.37.2.
                         type: string
                         maxLength: 64
-                        pattern: ^(0|(([0-9]+(\.[0-9]*)?|\.[0-9]+)(h|ms|us|µs|μs|ns|m|s))+)$
+                        pattern: ^(0|((\d+(\.\d*)?|\.\d+)(h|m|[muµμn]?s))+)$
                       tolerance:
                         description: Relative deviation from the target within which the HPA does not scale (--horizontal-pod-autoscaler-tolerance).
                           Default from kube-controller-manager v1.37.2.
                         anyOf:
                         - type: integer
                         - type: string
-                        pattern: ^\+?([0-9]+(\.[0-9]*)?|\.[0-9]+)(([KMGTPE]i)|[numkMGTPE]|([eE][+-]?[0-9]+))?$
+                        pattern: ^\+?(\d+(\.\d*)?|\.\d+)([KMGTPE]i|[numkMGTPE]|[eE][+-]?\d+)?$
                         x-kubernetes-int-or-string: true
                         maxLength: 64
                       initialReadinessDelay:
@@ -3988,19 +3988,19 @@ spec:
                           Default from kube-controller-manager v1.37.2.
                         type: string
                         maxLength: 64
-                        pattern: ^(0|(([0-9]+(\.[0-9]*)?|\.[0-9]+)(h|ms|us|µs|μs|ns|m|s))+)$
+                        pattern: ^(0|((\d+(\.\d*)?|\.\d+)(h|m|[muµμn]?s))+)$
                       cpuInitializationPeriod:
                         description: Period after pod start in which CPU samples may be ignored (--horizontal-pod-autoscaler-cpu-initialization-period).
                           Default from kube-controller-manager v1.37.2.
                         type: string
                         maxLength: 64
-                        pattern: ^(0|(([0-9]+(\.[0-9]*)?|\.[0-9]+)(h|ms|us|µs|μs|ns|m|s))+)$
+                        pattern: ^(0|((\d+(\.\d*)?|\.\d+)(h|m|[muµμn]?s))+)$
                       downscaleStabilization:
                         description: Stabilization window for scaling down (--horizontal-pod-autoscaler-downscale-stabilization).
                           Default from kube-controller-manager v1.37.2.
                         type: string
                         maxLength: 64
-                        pattern: ^(0|(([0-9]+(\.[0-9]*)?|\.[0-9]+)(h|ms|us|µs|μs|ns|m|s))+)$
+                        pattern: ^(0|((\d+(\.\d*)?|\.\d+)(h|m|[muµμn]?s))+)$
                       concurrentSyncs:
                         description: Workers (--concurrent-horizontal-pod-autoscaler-syncs). Default from kube-controller-manager
                           v1.37.2.
@@ -4016,26 +4016,26 @@ spec:
                           v1.37.2.
                         type: string
                         maxLength: 64
-                        pattern: ^(0|(([0-9]+(\.[0-9]*)?|\.[0-9]+)(h|ms|us|µs|μs|ns|m|s))+)$
+                        pattern: ^(0|((\d+(\.\d*)?|\.\d+)(h|m|[muµμn]?s))+)$
                       monitorGracePeriod:
                         description: How long a node may be unresponsive before it is marked unreachable (--node-monitor-grace-period).
                           Default from kube-controller-manager v1.37.2.
                         type: string
                         maxLength: 64
-                        pattern: ^(0|(([0-9]+(\.[0-9]*)?|\.[0-9]+)(h|ms|us|µs|μs|ns|m|s))+)$
+                        pattern: ^(0|((\d+(\.\d*)?|\.\d+)(h|m|[muµμn]?s))+)$
                       startupGracePeriod:
                         description: The same grace period for a node that has never reported (--node-startup-grace-period).
                           Default from kube-controller-manager v1.37.2.
                         type: string
                         maxLength: 64
-                        pattern: ^(0|(([0-9]+(\.[0-9]*)?|\.[0-9]+)(h|ms|us|µs|μs|ns|m|s))+)$
+                        pattern: ^(0|((\d+(\.\d*)?|\.\d+)(h|m|[muµμn]?s))+)$
                       evictionRate:
                         description: Nodes per second whose pods are evicted (--node-eviction-rate). Default from kube-controller-manager
                           v1.37.2.
                         anyOf:
                         - type: integer
                         - type: string
-                        pattern: ^\+?([0-9]+(\.[0-9]*)?|\.[0-9]+)(([KMGTPE]i)|[numkMGTPE]|([eE][+-]?[0-9]+))?$
+                        pattern: ^\+?(\d+(\.\d*)?|\.\d+)([KMGTPE]i|[numkMGTPE]|[eE][+-]?\d+)?$
                         x-kubernetes-int-or-string: true
                         maxLength: 64
                       secondaryEvictionRate:
@@ -4044,7 +4044,7 @@ spec:
                         anyOf:
                         - type: integer
                         - type: string
-                        pattern: ^\+?([0-9]+(\.[0-9]*)?|\.[0-9]+)(([KMGTPE]i)|[numkMGTPE]|([eE][+-]?[0-9]+))?$
+                        pattern: ^\+?(\d+(\.\d*)?|\.\d+)([KMGTPE]i|[numkMGTPE]|[eE][+-]?\d+)?$
                         x-kubernetes-int-or-string: true
                         maxLength: 64
                       unhealthyZoneThreshold:
@@ -4053,7 +4053,7 @@ spec:
                         anyOf:
                         - type: integer
                         - type: string
-                        pattern: ^\+?([0-9]+(\.[0-9]*)?|\.[0-9]+)(([KMGTPE]i)|[numkMGTPE]|([eE][+-]?[0-9]+))?$
+                        pattern: ^\+?(\d+(\.\d*)?|\.\d+)([KMGTPE]i|[numkMGTPE]|[eE][+-]?\d+)?$
                         x-kubernetes-int-or-string: true
                         maxLength: 64
                       largeClusterThreshold:
@@ -4071,7 +4071,7 @@ spec:
                           v1.37.2.
                         type: string
                         maxLength: 64
-                        pattern: ^(0|(([0-9]+(\.[0-9]*)?|\.[0-9]+)(h|ms|us|µs|μs|ns|m|s))+)$
+                        pattern: ^(0|((\d+(\.\d*)?|\.\d+)(h|m|[muµμn]?s))+)$
                       terminatedPodThreshold:
                         description: Finished pods that are kept (--terminated-pod-gc-threshold). Default from kube-controller-manager
                           v1.37.2.
@@ -4087,13 +4087,13 @@ spec:
                           about 900 pods a second of one core.
                         type: string
                         maxLength: 64
-                        pattern: ^(0|(([0-9]+(\.[0-9]*)?|\.[0-9]+)(h|ms|us|µs|μs|ns|m|s))+)$
+                        pattern: ^(0|((\d+(\.\d*)?|\.\d+)(h|m|[muµμn]?s))+)$
                       extenderCall:
                         description: 'Simulated time per extender call. A call that exceeds its httpTimeout fails. Default:
                           5ms.'
                         type: string
                         maxLength: 64
-                        pattern: ^(0|(([0-9]+(\.[0-9]*)?|\.[0-9]+)(h|ms|us|µs|μs|ns|m|s))+)$
+                        pattern: ^(0|((\d+(\.\d*)?|\.\d+)(h|m|[muµμn]?s))+)$
               faults:
                 description: Faults to inject.
                 type: array
@@ -4122,12 +4122,12 @@ spec:
                       description: When, from the start of the run.
                       type: string
                       maxLength: 64
-                      pattern: ^(0|(([0-9]+(\.[0-9]*)?|\.[0-9]+)(h|ms|us|µs|μs|ns|m|s))+)$
+                      pattern: ^(0|((\d+(\.\d*)?|\.\d+)(h|m|[muµμn]?s))+)$
                     duration:
                       description: 'How long. Absent: to the end of the run.'
                       type: string
                       maxLength: 64
-                      pattern: ^(0|(([0-9]+(\.[0-9]*)?|\.[0-9]+)(h|ms|us|µs|μs|ns|m|s))+)$
+                      pattern: ^(0|((\d+(\.\d*)?|\.\d+)(h|m|[muµμn]?s))+)$
                     nodeLost:
                       description: 'Nodes become NotReady: their kubelets stop reporting and their pods stop responding.'
                       type: object
@@ -4224,14 +4224,14 @@ spec:
                           anyOf:
                           - type: integer
                           - type: string
-                          pattern: ^\+?([0-9]+(\.[0-9]*)?|\.[0-9]+)(([KMGTPE]i)|[numkMGTPE]|([eE][+-]?[0-9]+))?$
+                          pattern: ^\+?(\d+(\.\d*)?|\.\d+)([KMGTPE]i|[numkMGTPE]|[eE][+-]?\d+)?$
                           x-kubernetes-int-or-string: true
                           maxLength: 64
                         ramp:
                           description: 'Time in which the multiplier rises linearly from 1. Default: 10m.'
                           type: string
                           maxLength: 64
-                          pattern: ^(0|(([0-9]+(\.[0-9]*)?|\.[0-9]+)(h|ms|us|µs|μs|ns|m|s))+)$
+                          pattern: ^(0|((\d+(\.\d*)?|\.\d+)(h|m|[muµμn]?s))+)$
                     drain:
                       description: Nodes are cordoned and their pods evicted, as by kubectl drain. No `duration`.
                       type: object
@@ -4277,7 +4277,7 @@ spec:
                       settles. Default: 0s.'
                     type: string
                     maxLength: 64
-                    pattern: ^(0|(([0-9]+(\.[0-9]*)?|\.[0-9]+)(h|ms|us|µs|μs|ns|m|s))+)$
+                    pattern: ^(0|((\d+(\.\d*)?|\.\d+)(h|m|[muµμn]?s))+)$
               slo:
                 description: Service level objectives.
                 type: array
@@ -4330,23 +4330,23 @@ spec:
                       description: Maximum request latency.
                       type: string
                       maxLength: 64
-                      pattern: ^(0|(([0-9]+(\.[0-9]*)?|\.[0-9]+)(h|ms|us|µs|μs|ns|m|s))+)$
+                      pattern: ^(0|((\d+(\.\d*)?|\.\d+)(h|m|[muµμn]?s))+)$
                     queueAge:
                       description: Maximum time that an item waits in the queue.
                       type: string
                       maxLength: 64
-                      pattern: ^(0|(([0-9]+(\.[0-9]*)?|\.[0-9]+)(h|ms|us|µs|μs|ns|m|s))+)$
+                      pattern: ^(0|((\d+(\.\d*)?|\.\d+)(h|m|[muµμn]?s))+)$
                     pending:
                       description: Maximum time from pod creation to ready.
                       type: string
                       maxLength: 64
-                      pattern: ^(0|(([0-9]+(\.[0-9]*)?|\.[0-9]+)(h|ms|us|µs|μs|ns|m|s))+)$
+                      pattern: ^(0|((\d+(\.\d*)?|\.\d+)(h|m|[muµμn]?s))+)$
                     share:
                       description: 'Fraction of requests, time or pods that must meet the SLO. Default: 0.99.'
                       anyOf:
                       - type: integer
                       - type: string
-                      pattern: ^\+?([0-9]+(\.[0-9]*)?|\.[0-9]+)(([KMGTPE]i)|[numkMGTPE]|([eE][+-]?[0-9]+))?$
+                      pattern: ^\+?(\d+(\.\d*)?|\.\d+)([KMGTPE]i|[numkMGTPE]|[eE][+-]?\d+)?$
                       x-kubernetes-int-or-string: true
                       maxLength: 64
                 maxItems: 1000
@@ -4546,7 +4546,7 @@ spec:
                             anyOf:
                             - type: integer
                             - type: string
-                            pattern: ^\+?([0-9]+(\.[0-9]*)?|\.[0-9]+)(([KMGTPE]i)|[numkMGTPE]|([eE][+-]?[0-9]+))?$
+                            pattern: ^\+?(\d+(\.\d*)?|\.\d+)([KMGTPE]i|[numkMGTPE]|[eE][+-]?\d+)?$
                             x-kubernetes-int-or-string: true
                             maxLength: 64
                           memory:
@@ -4554,7 +4554,7 @@ spec:
                             anyOf:
                             - type: integer
                             - type: string
-                            pattern: ^\+?([0-9]+(\.[0-9]*)?|\.[0-9]+)(([KMGTPE]i)|[numkMGTPE]|([eE][+-]?[0-9]+))?$
+                            pattern: ^\+?(\d+(\.\d*)?|\.\d+)([KMGTPE]i|[numkMGTPE]|[eE][+-]?\d+)?$
                             x-kubernetes-int-or-string: true
                             maxLength: 64
                       maxItems: 100000
@@ -4864,7 +4864,7 @@ spec:
                           description: The time.
                           type: string
                           maxLength: 64
-                          pattern: ^(0|(([0-9]+(\.[0-9]*)?|\.[0-9]+)(h|ms|us|µs|μs|ns|m|s))+)$
+                          pattern: ^(0|((\d+(\.\d*)?|\.\d+)(h|m|[muµμn]?s))+)$
                         nodes:
                           description: On how many nodes.
                           type: integer
@@ -4937,7 +4937,7 @@ spec:
                           anyOf:
                           - type: integer
                           - type: string
-                          pattern: ^\+?([0-9]+(\.[0-9]*)?|\.[0-9]+)(([KMGTPE]i)|[numkMGTPE]|([eE][+-]?[0-9]+))?$
+                          pattern: ^\+?(\d+(\.\d*)?|\.\d+)([KMGTPE]i|[numkMGTPE]|[eE][+-]?\d+)?$
                           x-kubernetes-int-or-string: true
                           maxLength: 64
                         cpuLimit:
@@ -4946,7 +4946,7 @@ spec:
                           anyOf:
                           - type: integer
                           - type: string
-                          pattern: ^\+?([0-9]+(\.[0-9]*)?|\.[0-9]+)(([KMGTPE]i)|[numkMGTPE]|([eE][+-]?[0-9]+))?$
+                          pattern: ^\+?(\d+(\.\d*)?|\.\d+)([KMGTPE]i|[numkMGTPE]|[eE][+-]?\d+)?$
                           x-kubernetes-int-or-string: true
                           maxLength: 64
                         memoryLimit:
@@ -4955,7 +4955,7 @@ spec:
                           anyOf:
                           - type: integer
                           - type: string
-                          pattern: ^\+?([0-9]+(\.[0-9]*)?|\.[0-9]+)(([KMGTPE]i)|[numkMGTPE]|([eE][+-]?[0-9]+))?$
+                          pattern: ^\+?(\d+(\.\d*)?|\.\d+)([KMGTPE]i|[numkMGTPE]|[eE][+-]?\d+)?$
                           x-kubernetes-int-or-string: true
                           maxLength: 64
                         leaks:
@@ -4976,7 +4976,7 @@ spec:
                           anyOf:
                           - type: integer
                           - type: string
-                          pattern: ^\+?([0-9]+(\.[0-9]*)?|\.[0-9]+)(([KMGTPE]i)|[numkMGTPE]|([eE][+-]?[0-9]+))?$
+                          pattern: ^\+?(\d+(\.\d*)?|\.\d+)([KMGTPE]i|[numkMGTPE]|[eE][+-]?\d+)?$
                           x-kubernetes-int-or-string: true
                           maxLength: 64
                         memoryRequest:
@@ -4984,7 +4984,7 @@ spec:
                           anyOf:
                           - type: integer
                           - type: string
-                          pattern: ^\+?([0-9]+(\.[0-9]*)?|\.[0-9]+)(([KMGTPE]i)|[numkMGTPE]|([eE][+-]?[0-9]+))?$
+                          pattern: ^\+?(\d+(\.\d*)?|\.\d+)([KMGTPE]i|[numkMGTPE]|[eE][+-]?\d+)?$
                           x-kubernetes-int-or-string: true
                           maxLength: 64
                         warmUp:
@@ -4992,13 +4992,13 @@ spec:
                             0s.'
                           type: string
                           maxLength: 64
-                          pattern: ^(0|(([0-9]+(\.[0-9]*)?|\.[0-9]+)(h|ms|us|µs|μs|ns|m|s))+)$
+                          pattern: ^(0|((\d+(\.\d*)?|\.\d+)(h|m|[muµμn]?s))+)$
                         warmUpCPU:
                           description: 'The cores that one pod used more during its warm-up. Default: 0.'
                           anyOf:
                           - type: integer
                           - type: string
-                          pattern: ^\+?([0-9]+(\.[0-9]*)?|\.[0-9]+)(([KMGTPE]i)|[numkMGTPE]|([eE][+-]?[0-9]+))?$
+                          pattern: ^\+?(\d+(\.\d*)?|\.\d+)([KMGTPE]i|[numkMGTPE]|[eE][+-]?\d+)?$
                           x-kubernetes-int-or-string: true
                           maxLength: 64
                         replicasBefore:
@@ -5021,14 +5021,14 @@ spec:
                     description: 'Time between samples. Default: 15s.'
                     type: string
                     maxLength: 64
-                    pattern: ^(0|(([0-9]+(\.[0-9]*)?|\.[0-9]+)(h|ms|us|µs|μs|ns|m|s))+)$
+                    pattern: ^(0|((\d+(\.\d*)?|\.\d+)(h|m|[muµμn]?s))+)$
                   fullPeriod:
                     description: 'Time between samples at which every workload and every usage demand gets a row. At the others,
                       they get one only if pods have changed, are throttled or lose work. 0s: every sample is full. Default:
                       0s.'
                     type: string
                     maxLength: 64
-                    pattern: ^(0|(([0-9]+(\.[0-9]*)?|\.[0-9]+)(h|ms|us|µs|μs|ns|m|s))+)$
+                    pattern: ^(0|((\d+(\.\d*)?|\.\d+)(h|m|[muµμn]?s))+)$
               bounds:
                 description: Limits that stop a runaway simulation.
                 type: object
@@ -5066,14 +5066,14 @@ spec:
                     description: 'Wall-clock limit. Absent: the operator''s --simulation-max-time, which is also the maximum.'
                     type: string
                     maxLength: 64
-                    pattern: ^(0|(([0-9]+(\.[0-9]*)?|\.[0-9]+)(h|ms|us|µs|μs|ns|m|s))+)$
+                    pattern: ^(0|((\d+(\.\d*)?|\.\d+)(h|m|[muµμn]?s))+)$
                   memory:
                     description: 'Memory limit, at least 256Mi. Absent: the operator''s maximum; in a Job at most 1Gi, or
                       4Gi for tune.'
                     anyOf:
                     - type: integer
                     - type: string
-                    pattern: ^\+?([0-9]+(\.[0-9]*)?|\.[0-9]+)(([KMGTPE]i)|[numkMGTPE]|([eE][+-]?[0-9]+))?$
+                    pattern: ^\+?(\d+(\.\d*)?|\.\d+)([KMGTPE]i|[numkMGTPE]|[eE][+-]?\d+)?$
                     x-kubernetes-int-or-string: true
                     maxLength: 64
                   live:
@@ -5100,7 +5100,7 @@ spec:
                           168h.'
                         type: string
                         maxLength: 64
-                        pattern: ^(0|(([0-9]+(\.[0-9]*)?|\.[0-9]+)(h|ms|us|µs|μs|ns|m|s))+)$
+                        pattern: ^(0|((\d+(\.\d*)?|\.\d+)(h|m|[muµμn]?s))+)$
                   drills:
                     description: Drills to run on the baseline, and on spec.change, as `stowplan drill` does.
                     type: array
@@ -5232,7 +5232,7 @@ spec:
                           10m.'
                         type: string
                         maxLength: 64
-                        pattern: ^(0|(([0-9]+(\.[0-9]*)?|\.[0-9]+)(h|ms|us|µs|μs|ns|m|s))+)$
+                        pattern: ^(0|((\d+(\.\d*)?|\.\d+)(h|m|[muµμn]?s))+)$
               ttlSecondsAfterFinished:
                 description: 'The operator deletes it so long after its run, unless a gate names it. Absent: never.'
                 type: integer

@@ -20,7 +20,8 @@ from stowplan_scheduler.quantity import NANOS, QuantityError, parse_quantity
 from stowplan_scheduler.timestamps import TimestampError, format_time, parse_time
 
 _UNITS: Final = {"h": 3600 * NANOS, "m": 60 * NANOS, "s": NANOS, "ms": 10**6, "us": 10**3, "ns": 1}
-DURATION_PATTERN: Final = r"^(0|(([0-9]+(\.[0-9]*)?|\.[0-9]+)(h|ms|us|µs|μs|ns|m|s))+)$"
+DURATION_PATTERN: Final = r"^(0|((\d+(\.\d*)?|\.\d+)(h|m|[muµμn]?s))+)$"
+"""Only schemas use this. It is short, because the Simulation CRD repeats it about 150 times and has a size limit."""
 MAX_SPREAD: Final = 10.0
 _EXAMPLE: Final = "must be a duration such as 500ms, 15s, 10m or 1h30m"
 
@@ -143,7 +144,7 @@ def _number_text(value: float) -> int | str:
 _QUANTITY_SCHEMA: Final = WithJsonSchema(
     {
         "anyOf": [{"type": "integer"}, {"type": "string"}],
-        "pattern": r"^\+?([0-9]+(\.[0-9]*)?|\.[0-9]+)(([KMGTPE]i)|[numkMGTPE]|([eE][+-]?[0-9]+))?$",
+        "pattern": r"^\+?(\d+(\.\d*)?|\.\d+)([KMGTPE]i|[numkMGTPE]|[eE][+-]?\d+)?$",
         "x-kubernetes-int-or-string": True,
     }
 )
