@@ -108,7 +108,9 @@ def test_a_cut_is_not_harmless_on_a_history_of_minutes(site):
     sure(site.api.create(simulation("short", spec)))
     status = settled(site.api, site.operator, "short")
     assert conditions(status)["Harmless"] == "False NotEvaluated"
-    assert "spec.run.live.peak: false" in yaml.safe_dump(status["lastResult"], width=10_000)
+    (finding,) = (each for each in status["lastResult"]["findings"] if each["code"] == "history-too-short")
+    # The shop's history grows while the tests run. Once it rounds to an hour, the step accepts that hour.
+    assert finding["fix"].endswith(("spec.run.live.peak: false", "spec.run.live.minHistory: 1h"))
 
 
 def test_the_example_gets_the_answer_that_the_kind_suite_expects(site, repository):
