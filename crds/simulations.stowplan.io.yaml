@@ -3770,6 +3770,9 @@ spec:
                         missing:
                           description: 'Pulls fail, as if the image did not exist or access were denied. Default: false.'
                           type: boolean
+                        cached:
+                          description: 'The nodes with which the run begins already have it. Default: false.'
+                          type: boolean
                     maxItems: 20000
                     x-kubernetes-list-type: atomic
                   defaultImageSize:
@@ -4858,6 +4861,7 @@ spec:
                           - NodeBoot
                           - NodeReady
                           - FirstStart
+                          - FirstRun
                           - UnneededTime
                           - DelayAfterAdd
                         value:
@@ -4866,9 +4870,9 @@ spec:
                           maxLength: 64
                           pattern: ^(0|((\d+(\.\d*)?|\.\d+)(h|m|[muµμn]?s))+)$
                         nodes:
-                          description: On how many nodes.
+                          description: 'On how many nodes. 0: Karpenter''s mean.'
                           type: integer
-                          minimum: 1
+                          minimum: 0
                           format: int64
                         subject:
                           description: 'Its pool or workload. Empty: all.'

@@ -62,6 +62,7 @@ def image_catalog(kubelet: KubeletSpec) -> ImageCatalog:
         sizes={image.name: image.size for image in kubelet.images},
         default_size=kubelet.default_image_size,
         failing=frozenset(image.name for image in kubelet.images if image.missing),
+        cached=tuple(image.name for image in kubelet.images if image.cached),
     )
 
 

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from typing import Annotated, Any
+from typing import Annotated, Any, ClassVar
 
 from .base import FromList, GrownPart, ObjectRef, Part, needed, option, parts
 from .sizes import MOST_ENTRIES
@@ -19,12 +19,15 @@ def _flag(default: Any, name: str, description: str, **limits: Any) -> Any:
 # ---- kubelet -------------------------------------------------------------------------------------------------------
 
 
-class Image(Part):
+class Image(GrownPart):
     """The size of an image."""
+
+    LATER: ClassVar[tuple[str, ...]] = ("cached",)
 
     name: str = needed("Name as in containers[].image.", min_length=1, max_length=512)
     size: Bytes = needed("Size to pull, in bytes.")
     missing: bool = option(False, "Pulls fail, as if the image did not exist or access were denied.")
+    cached: bool = option(False, "The nodes with which the run begins already have it.")
 
 
 class StartUp(Part):

@@ -129,6 +129,9 @@ class ImageCatalog:
     failing: frozenset[str] = frozenset()
     """Images that cannot be pulled: they do not exist, or nobody may read them."""
 
+    cached: tuple[str, ...] = ()
+    """Images that are on the nodes with which the run begins."""
+
     def __post_init__(self) -> None:
         for name, size in self.sizes.items():
             _check(f"sizes[{name}]", size, size >= 0, "must be at least 0")

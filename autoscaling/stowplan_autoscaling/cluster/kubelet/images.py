@@ -139,6 +139,12 @@ class NodeImages:
         """The node has the image from the beginning."""
         self._add(with_tag(name), size)
 
+    def hold_cached(self) -> None:
+        """Hold and report the images that the nodes of the beginning have."""
+        for name in self._catalog.cached:
+            self.adopt(name)
+            self._changed()
+
     def adopt(self, name: str) -> None:
         """A container that ran from the beginning proves that its image is there."""
         name = with_tag(name)

@@ -118,7 +118,7 @@ class Kubelets:
     def start(self, feed: ChangeFeed) -> None:
         """Take what is there, running pods as running, and watch from now on."""
         for node in self.server.all("Node").values():
-            self._add_node(node)
+            self._add_node(node).images.hold_cached()
         for key, pod in self.server.all("Pod").items():
             if pod.spec.node_name:
                 self._pod_is_there(key, pod)

@@ -14,6 +14,7 @@ from stowplan_autoscaling.keda import ScaledObject
 from stowplan_autoscaling.kernel import SECOND
 from stowplan_autoscaling.loading.workloads.autoscalers import autoscaler_of, scaled_object_of
 from stowplan_autoscaling.results import LoopReport
+from stowplan_autoscaling.spec.node_starts import providers_of
 from stowplan_autoscaling.spec.simulation import SimulationSpec
 from stowplan_autoscaling.spec.supply import ClusterAutoscalerSpec, KarpenterSpec
 from stowplan_autoscaling.spec.values import format_duration
@@ -160,9 +161,8 @@ def _interruption_loops(spec: SimulationSpec, pools: Sequence[Pool]) -> tuple[Lo
 
 
 def _machine_delay(spec: SimulationSpec) -> str:
-    provider = spec.provider
-    whole = provider.request + provider.boot.median + provider.initialization
-    return f"provisioning takes {format_duration(whole)} (median)"
+    times = {each.request + each.boot.median + each.initialization for each in providers_of(spec).values()}
+    return f"provisioning takes {' or '.join(map(format_duration, sorted(times)))} (median)"
 
 
 def _autoscaler_loops(
