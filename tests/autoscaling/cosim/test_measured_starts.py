@@ -33,6 +33,7 @@ def test_a_measured_start_is_decisive_if_it_is_long_and_the_pool_changes(value, 
     spec = spec.model_copy(update={"provider": ProviderSpec()})
     bands = {name: {"nodeHours.gpu": SimpleNamespace(median=hours)} for name, hours in (("a", 1.0), ("b", after))}
     (found,) = measured_notes(SimpleNamespace(first=SimpleNamespace(spec=spec)), bands)
-    assert found.is_decisive == is_decisive
+    # The answer about a cluster as it is keeps only the usual notes off its first screen.
+    assert (found.is_decisive, found.code) == (is_decisive, "measured" if is_decisive else "usual")
     assert found.sentences.startswith("A new node of gpu takes its first pod")
     assert found.sentences.endswith("after it registers, as measured on 3 nodes.")
