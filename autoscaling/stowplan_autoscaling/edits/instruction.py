@@ -7,7 +7,7 @@ from collections.abc import Collection, Sequence
 from contextlib import suppress
 from typing import Final
 
-from stowplan_autoscaling.inputs.leaves import Leaf, changed_leaves
+from stowplan_autoscaling.inputs.leaves import HIDDEN, Leaf, changed_leaves
 from stowplan_autoscaling.loading.pools.group_objects import AUTOSCALER
 from stowplan_autoscaling.spec.errors import some_of
 from stowplan_autoscaling.spec.values import parse_duration
@@ -48,7 +48,7 @@ def _step(leaf: Leaf, prefix: str) -> str:
     if leaf.new is None:
         return f"remove {_name(leaf.subtree or leaf.shown)}"
     name = prefix + _name(leaf.shown)
-    if leaf.old is None:
+    if leaf.old in (None, HIDDEN):
         return f"set {name} to {leaf.new}"
     return f"{_verb(str(leaf.old), str(leaf.new))} {name} from {leaf.old} to {leaf.new}"
 

@@ -6,11 +6,13 @@ from collections.abc import Iterable, Sequence
 from typing import Final, NamedTuple
 
 from stowplan_autoscaling.inputs.keys import Key
+from stowplan_autoscaling.inputs.leaves import HIDDEN
 from stowplan_autoscaling.inputs.replica_bounds import SCALER_GROUPS
 from stowplan_autoscaling.loading.owners import at, target_in
 
 from .edit import Object, ObjectEdit, written_key
 from .fields import value_at, with_field
+from .groups.settings import hidden_flags
 from .undo import is_restorable
 
 PROFILE: Final = "SchedulerProfile"
@@ -46,6 +48,9 @@ def rollback_of(edits: Sequence[ObjectEdit], objects: Sequence[Object]) -> Rollb
                 'To delete it, follow "Back out" on the manual\'s page "Run a scheduler profile"'
             )
         kept = edit
+        for flag in hidden_flags(edit):
+            rollback.by_hand.append(f"--{flag} of the Cluster Autoscaler, since no snapshot shows its earlier value")
+            kept = kept._replace(new=with_field(kept.new, ("spec", flag), HIDDEN))
         if _edits_replicas(edit) and located(edit.latest) in scaled:
             before = value_at(edit.old, REPLICAS)
             # An HPA leaves a workload alone that has no replicas.

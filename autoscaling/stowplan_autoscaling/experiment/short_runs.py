@@ -21,6 +21,7 @@ from stowplan_autoscaling.kernel import SECOND
 from stowplan_autoscaling.loading.load import load_simulation, read_document
 from stowplan_autoscaling.loading.manifests import Files
 from stowplan_autoscaling.loading.pools.group_objects import is_group_object
+from stowplan_autoscaling.loading.pools.hidden_timers import TIMER_FLAGS
 from stowplan_autoscaling.results import FolderSink, RunReport, read_summary
 from stowplan_autoscaling.runs.executors.cell import COMPLETE, Cell, folder_of
 from stowplan_autoscaling.runs.executors.executor import Silent
@@ -104,7 +105,14 @@ class ShortRuns:
     @cached_property
     def _document(self) -> dict[str, Any]:
         source = self._today or self._plan.source
-        return dict(read_document(source, Files(source)))
+        document = dict(read_document(source, Files(source)))
+        recording = self._plan.first.spec.recording
+        timers = [each for each in recording.measured if each.timing in TIMER_FLAGS] if recording else []
+        if self._today and timers:
+            # The last minutes of a history show too few removals to measure them again.
+            own = document["spec"].setdefault("recording", {}).setdefault("measured", [])
+            own += [each.model_dump(mode="json") for each in timers]
+        return document
 
     def has_lost_history(self, short: ShortRun) -> bool:
         """Return whether a run has the snapshot's load, because the history's last minutes have too few samples."""

@@ -10,12 +10,16 @@ from collections.abc import Collection, Iterator, Mapping, Sequence
 from dataclasses import replace
 from typing import Any, Final
 
+from pydantic.alias_generators import to_snake
+
 from stowplan_autoscaling.edits.candidate import edit_of
 from stowplan_autoscaling.edits.edit import ObjectEdit
+from stowplan_autoscaling.inputs.leaves import HIDDEN
 from stowplan_autoscaling.loading.load import LoadedSimulation
 from stowplan_autoscaling.loading.manifests import Files, Manifest
 from stowplan_autoscaling.loading.owners import at, entries, put, with_template
 from stowplan_autoscaling.loading.pool_objects import KARPENTER, group_of
+from stowplan_autoscaling.loading.pools.autoscaler_flags import running_flags
 from stowplan_autoscaling.loading.pools.catalogs import catalog_of
 from stowplan_autoscaling.loading.schedulers.assigning import profile_names, scheduler_name
 from stowplan_autoscaling.spec.errors import some_of
@@ -82,7 +86,8 @@ def knobs_of(loaded: LoadedSimulation, inventory: Inventory, keep: Collection[st
     pools = [pool for pool in pools if "replicas" not in at(getattr(objects.get(pool.origin), "value", {}), "spec")]
     knobs: list[Knob] = []
     if CONSOLIDATION not in keep:
-        knobs += _scale_down(autoscaler) if autoscaler else ()
+        is_hidden = loaded.spec.recording is not None and running_flags(loaded.written) is None
+        knobs += _scale_down(autoscaler, is_hidden=is_hidden) if autoscaler else ()
         knobs += [list(_consolidation(pool, objects.get(pool.origin))) for pool in pools]
     if FAMILIES not in keep and pools:
         catalog = catalog_of(loaded.spec, Files(loaded.source), loaded.objects)
@@ -155,7 +160,7 @@ def _consolidation(pool: Pool, own: Manifest | None) -> Iterator[Change]:
         yield replace(change, opportunity=BALANCED, manual=change.manual or _NEEDS_BALANCED)
 
 
-def _scale_down(today: ClusterAutoscalerSpec) -> Iterator[Knob]:
+def _scale_down(today: ClusterAutoscalerSpec, *, is_hidden: bool) -> Iterator[Knob]:
     def change(name: str, before: str, after: str, reason: str) -> Change:
         flag = "--" + re.sub(r"[A-Z]", lambda found: f"-{found[0].lower()}", name)
         return Change(
@@ -177,7 +182,8 @@ def _scale_down(today: ClusterAutoscalerSpec) -> Iterator[Knob]:
         ("scaleDownDelayAfterAdd", today.scale_down_delay_after_add),
     ):
         if before > parse_duration(_UNNEEDED):
-            yield [change(name, format_duration(before), _UNNEEDED, "Spare nodes go away sooner.")]
+            shown = HIDDEN if is_hidden and to_snake(name) not in today.model_fields_set else format_duration(before)
+            yield [change(name, shown, _UNNEEDED, "Spare nodes go away sooner.")]
 
 
 def _widened(values: Sequence[str], known: Collection[str]) -> list[str]:

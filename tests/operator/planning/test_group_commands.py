@@ -32,7 +32,6 @@ def written(folder, cluster, *sets):
         (GKE, "nodepool/work:max=9", "--enable-autoscaling --min-nodes 2 --max-nodes 9", "--max-nodes 5"),
         (GKE, "nodepool/work:instanceTypes=n2-standard-4", "--machine-type n2-standard-4", "--machine-type m5.xlarge"),
         (AKS, "nodepool/work:min=0", "--update-cluster-autoscaler --min-count 0 --max-count 5", "--min-count 2"),
-        (AKS, "autoscaler/default:unneededTime=1h", "-profile scale-down-unneeded-time=60m", "unneeded-time=10m"),
         (AKS, "autoscaler/default:expander=least-waste", "expander=least-waste", "expander=random"),
     ],
 )
@@ -40,6 +39,18 @@ def test_each_provider_gets_its_own_command(tmp_path, label, argument, change, u
     assert written(tmp_path, grouped([*WORK, ("other", 1, 1, 1)], label, None), argument).warnings == []
     assert change in (tmp_path / "patches/proposed/node-groups.sh").read_text()
     assert undo in (tmp_path / "undo/proposed/node-groups.sh").read_text()
+
+
+@pytest.mark.parametrize(("value", "minutes"), [("1h", "60m"), ("10m", "10m")])
+def test_a_hidden_timer_has_no_present_value_that_an_undo_could_write(tmp_path, value, minutes):
+    """The cluster may keep its nodes for half an hour, so the default is a change too."""
+    sets = f"autoscaler/default:unneededTime={value}", "autoscaler/default:expander=least-waste"
+    assert written(tmp_path, grouped(WORK, AKS, None), *sets).warnings == []
+    change = (tmp_path / "patches/proposed/node-groups.sh").read_text()
+    assert f"scale-down-unneeded-time={minutes}" in change
+    assert "Write down the present --scale-down-unneeded-time" in change
+    assert (tmp_path / "undo/proposed/node-groups.sh").read_text().endswith("-profile expander=random\n")
+    assert "by hand: --scale-down-unneeded-time" in (tmp_path / "undo/proposed/kustomization.yaml").read_text()
 
 
 @pytest.mark.parametrize(

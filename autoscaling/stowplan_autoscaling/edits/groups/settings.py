@@ -9,9 +9,10 @@ from pydantic import ValidationError
 
 from stowplan_autoscaling.edits.edit import Object, ObjectEdit
 from stowplan_autoscaling.inputs.errors import FieldError, InputError
+from stowplan_autoscaling.inputs.leaves import HIDDEN
 from stowplan_autoscaling.loading.pools.autoscaler_flags import check_new_flags
 from stowplan_autoscaling.loading.pools.autoscaler_groups import pool_name_of
-from stowplan_autoscaling.loading.pools.group_objects import AUTOSCALER, GroupOrigin
+from stowplan_autoscaling.loading.pools.group_objects import AUTOSCALER, GroupOrigin, is_group_object
 from stowplan_autoscaling.loading.validation.node_labels import check_labels, check_taints
 from stowplan_autoscaling.spec.errors import field_error
 from stowplan_autoscaling.spec.group_edits import GroupEdit
@@ -21,6 +22,13 @@ def changed_values(edit: ObjectEdit) -> Object:
     """Return the new value of each setting that the edit changes."""
     old = edit.old["spec"] if edit.old else {}
     return {name: value for name, value in edit.latest["spec"].items() if value != old.get(name)}
+
+
+def hidden_flags(edit: ObjectEdit) -> list[str]:
+    """Return the flags of the autoscaler that an edit sets, and whose present value is not known."""
+    if edit.old is None or not is_group_object(edit.old):
+        return []
+    return [flag for flag in changed_values(edit) if edit.old["spec"].get(flag) == HIDDEN]
 
 
 def origin_of(edit: ObjectEdit) -> GroupOrigin:

@@ -108,6 +108,7 @@ def _of_managed_scheduler(profile: EffectiveProfile, cluster: LoadedSimulation) 
             yield note("scheduler", unsimulated, is_decisive=True)
         elif is_given_by(None):
             reason, step = "GKE takes no scheduler configuration", _SWITCH_GKE.format("balanced")
+            yield note("scheduler", "GKE's balanced is taken to keep an unneeded node for 10 minutes", is_decisive=True)
         elif packs(strategy_of(profile)):
             reason += f". To plan its optimize-utilization, use {Term.SET} scheduler/default:scoring=MostAllocated"
     elif provider := PROVIDERS.get(service.lower()):
