@@ -53,8 +53,7 @@ class TestAnswers:
         verb, amount, *_ = answer.removeprefix("No harm found. ").replace("Saves about", "Saves").split()
         assert verb == "Saves"
         (written,) = re.findall(rf"\| `{part}` \| (\d+) \|", (example / "README.md").read_text(encoding="utf-8"))
-        # The headline rounds to tens where the seeds differ by enough.
-        assert int(amount) in {int(written), round(int(written), -1)}
+        assert int(amount) == int(written)
 
     def test_the_first_fix_saves_at_least_half_of_the_amount_beside_it(self, terminal):
         first_answer = terminal.run("plan --example --quick").stdout

@@ -58,6 +58,8 @@ _LINES: Final = 30
 _LINES_OF_CHANGE: Final = 40
 _PAYBACK_LINES: Final = 15
 _CARDS: Final = 2
+_ENOUGH_SEEDS: Final = 8
+_IN_THE_RUNNING: Final = ("recommended", "inconclusive", "no difference")
 
 
 def answer_of(
@@ -118,7 +120,7 @@ def answer_of(
             Paragraph(sentence(f"Next: {gate_step(report, report.failed_gate)}"), is_apart=True),
         ]
     elif report.review is None and asked is not None:
-        blocks.append(_step_for_recommended(report))
+        blocks.append(_step_for_recommended(report, asked))
     if report.review and report.review.undo and len(report.candidates) == 2:
         blocks = payback_blocks(report, report.review.undo, blocks)
         lines += _PAYBACK_LINES
@@ -246,14 +248,22 @@ def _ranking(report: ComparisonReport) -> list[Block]:
     ]
 
 
-def _step_for_recommended(report: ComparisonReport) -> Paragraph:
+def _step_for_recommended(report: ComparisonReport, asked: Asked) -> Paragraph:
     """Return the next step of `compare`."""
     name = report.verdict.recommended
     if not name or len(report.candidates) == 1 or not report.is_complete:
         return Paragraph("")
     if len(report.seeds) == 1:
         text = f"Next: one run may favor {name} by chance. Confirm it with --seeds 4."
-    elif name == report.baseline:
+        return Paragraph(text, is_apart=True, command=asked.command_with_seeds(4))
+    # More seeds are no help for a candidate that is ruled out for another reason.
+    in_the_running = {row.candidate for row in report.verdict.ranking if row.status in _IN_THE_RUNNING}
+    is_undecided = any(report.rulings_of(candidate, "undecided") for candidate in in_the_running)
+    if report.needs_more_seeds or is_undecided:
+        seeds = max(2 * len(report.seeds), _ENOUGH_SEEDS)
+        text = f"Next: compare again with --seeds {seeds}, since more runs may settle this."
+        return Paragraph(text, is_apart=True, command=asked.command_with_seeds(seeds))
+    if name == report.baseline:
         text = f"Next: keep the settings of {name}, or compare other candidates."
     else:
         text = f"Next: apply the settings of {name} to your cluster. --details lists them."

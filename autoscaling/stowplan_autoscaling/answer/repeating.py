@@ -60,6 +60,8 @@ class Asked:
     configuration: str = ""
     """The one of the `files` that is a KubeSchedulerConfiguration with a single profile."""
     results: str = ""
+    compare_options: Sequence[str] = ()
+    """The options of `stowplan compare` except --seeds, if that is the command."""
 
     def command(self, *words: str) -> str:
         """Return a command with the same cluster and the same change, or "" if none can repeat the change."""
@@ -67,6 +69,12 @@ class Asked:
             return ""
         sets = [word for argument in self.change.sets for word in ("--set", argument)]
         return shlex.join(["stowplan", *words, *self.options, *self.change.file_options, *sets])
+
+    def command_with_seeds(self, count: int) -> str:
+        """Return the command that asks the same question with so many seeds, or "" if none can."""
+        if self.compare_options:
+            return shlex.join(["stowplan", "compare", *self.compare_options, "--seeds", str(count)])
+        return self.command("plan", "--seeds", str(count))
 
     def plan_as_profile(self, configuration: str, name: str, namespaces: Sequence[str]) -> str:
         """Return the command that plans a configuration of the default scheduler as a SchedulerProfile, or ""."""

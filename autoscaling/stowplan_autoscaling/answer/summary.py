@@ -19,7 +19,7 @@ from stowplan_autoscaling.judge.verdicts.ranking import (
     outcome_of,
 )
 from stowplan_autoscaling.judge.verdicts.recommendation import Recommendation
-from stowplan_autoscaling.runs.storage.comparison import Difference, GoalReport, MetricReport, VerdictReport
+from stowplan_autoscaling.runs.storage.comparison import Difference, GoalReport, MetricReport, Ruling, VerdictReport
 from stowplan_autoscaling.spec.errors import some_of
 from stowplan_autoscaling.spec.measures import family_of
 from stowplan_autoscaling.text.clauses import sentence
@@ -103,7 +103,20 @@ def _undecided(name: str, evidence: Evidence) -> str:
     seeds = evidence.differences[name, evidence.baseline, found[0].metric].seeds
     others = [evidence.metrics[each.metric].title for each in found[1:]]
     also = f" (also {some_of(others, 1)})" if others else ""
-    return f"Undecided after {counted(seeds, 'seed')}: it {found[0].text}{also}."
+    return f"Undecided after {counted(seeds, 'seed')}: it {_possible_loss(found[0], evidence)}{also}."
+
+
+def _possible_loss(ruling: Ruling, evidence: Evidence) -> str:
+    """Return an undecided loss in the figures of the table, or in the ruling's means if the medians hide it."""
+    metric = evidence.metrics[ruling.metric]
+    before, after = (evidence.bands[name][metric.name].median for name in (evidence.baseline, ruling.candidate))
+    shown = money if metric.name == "costPerMonth" else amount
+    old, new = shown(before, metric.unit), shown(after, metric.unit)
+    if ruling.check or (old, new) == tuple(shown(mean or 0.0, metric.unit) for mean in (ruling.before, ruling.after)):
+        return ruling.text
+    if old == new or (after > before) == (metric.better == "higher"):
+        return f"{ruling.text} on average"
+    return f"may {'raise' if after > before else 'cut'} {metric.title} from {old} to {new}"
 
 
 def _side_effects(found: Judgement, evidence: Evidence) -> str:

@@ -368,7 +368,7 @@ def _saving_despite_outages(subject: Subject) -> str:
     blocking = (ruling for ruling in subject.report.rulings_of(subject.candidate.name) if ruling.blocks)
     if any(family_of(ruling.metric) != "downtime" for ruling in blocking):
         return ""
-    return f"It would save {_monthly(subject.report, stated)}."
+    return f"It would save {_monthly(subject, stated)}."
 
 
 def _effect(subject: Subject) -> str:
@@ -385,7 +385,7 @@ def _effect(subject: Subject) -> str:
     stated = candidate_outcome(subject).cost
     if stated is not None and stated.monthly:
         verb = "May save" if stated.doubt == "small-saving" else "Saves"
-        now = f"Costs {_monthly(report, stated)} more" if stated.monthly > 0 else f"{verb} {_monthly(report, stated)}"
+        now = f"Costs {_monthly(subject, stated)} more" if stated.monthly > 0 else f"{verb} {_monthly(subject, stated)}"
         if releases is not None:
             return f"{now}, {ONCE_REPLACED}. {later}".strip()
         return f"{now} at first. {later}" if later else f"{now}."
@@ -431,13 +431,14 @@ def _gains(report: ComparisonReport, candidate: CandidateReport) -> str:
     return f"It improves {some_of(told, 2)}." if told else ""
 
 
-def _monthly(report: ComparisonReport, cost: StatedCost) -> str:
+def _monthly(subject: Subject, cost: StatedCost) -> str:
+    report = subject.report
     text = f"{money(abs(cost.monthly), report.currency)} a month"
     if cost.share is not None:
         text += f" ({share_of(cost.share)})"
     if report.is_estimate:
         return f"an estimated {text}"
-    return text if cost.monthly == cost.unrounded else f"about {text}"
+    return f"about {text}" if parts.cost_range(report, subject.candidate.name) else text
 
 
 def cost_of(report: ComparisonReport, candidate: CandidateReport) -> Difference | None:

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+from itertools import pairwise
 from typing import TYPE_CHECKING
 
 import click
@@ -23,6 +24,7 @@ if TYPE_CHECKING:
     from stowplan_autoscaling.experiment import Plan
     from stowplan_autoscaling.extenders import ExtenderFunction
 
+_TYPED = "stowplan.compare_options"
 
 executor_option = click.option(
     "--executor", metavar="ADDRESS",
@@ -46,7 +48,16 @@ def check_executor(ctx: click.Context, jobs: int | None, executor: str | None) -
         )
 
 
-@click.command(cls=GroupedCommand, short_help="what each candidate saves, and at what price")
+class _RepeatableCommand(GroupedCommand):
+    """A command that keeps its arguments without --seeds, since parsed values have lost their spelling."""
+
+    def parse_args(self, ctx: click.Context, args: list[str]) -> list[str]:
+        pairs = pairwise(["", *args])
+        ctx.meta[_TYPED] = [word for last, word in pairs if "--seeds" not in {last, word.partition("=")[0]}]
+        return super().parse_args(ctx, args)
+
+
+@click.command(cls=_RepeatableCommand, short_help="what each candidate saves, and at what price")
 @click.option(
     "-f", "--file", metavar="FILE", required=True,
     help="A Simulation (stowplan.io/v1alpha1) with spec.candidates.",
@@ -167,6 +178,7 @@ def compare(
         with_report=not no_report,
         parquet=parquet,
         require_limits=require_limits,
+        compare_options=ctx.meta[_TYPED],
         quiet=quiet,
     )
     ctx.exit(ask(question, showing))

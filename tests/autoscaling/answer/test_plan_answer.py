@@ -187,10 +187,10 @@ def test_a_change_of_plugins_is_put_in_words(planned, path, old, new, text):
     ("costs", "text"),
     [
         ([407, 407], "No harm found. Saves 323 USD a month (44%)."),
-        ([390, 424], "No harm found. Saves about 320 USD a month (44%)."),
+        ([390, 424], "No harm found. Saves about 323 USD a month (44%)."),
     ],
 )
-def test_a_saving_has_only_the_digits_that_its_seeds_support(planned, costs, text):
+def test_a_saving_is_the_tables_and_is_called_rough_if_its_seeds_differ(planned, costs, text):
     report, metric = planned(11), "costPerMonth"
     choice = CostChoice(rises=tuple(cost - 730 for cost in costs))
     candidates = tuple(

@@ -1,6 +1,5 @@
 """The choice of a price and of its reference, on made-up measures. A node costs 100 a month."""
 
-import random
 from types import SimpleNamespace
 
 import numpy as np
@@ -8,7 +7,6 @@ import pytest
 
 from stowplan_autoscaling.judge.pricing.choice import _WholeRuns, choose_reference
 from stowplan_autoscaling.judge.verdicts.restart_costs import RestartCosts
-from stowplan_autoscaling.judge.verdicts.stated_cost import supported
 
 
 @pytest.mark.parametrize(
@@ -71,15 +69,3 @@ NOT_FLUID = {"objections": lambda: ["too few nodes"]}
 )
 def test_the_first_rule_that_applies_sets_the_price(before, after, monthly, facts, expected):
     assert price_of(before, after, monthly, **facts) == expected
-
-
-@pytest.mark.parametrize(("value", "stated"), [(140, 140), (-146, -150), (292, 300), (1.44, 1.4)])
-def test_an_amount_keeps_a_second_digit_only_if_it_needs_one(value, stated):
-    assert supported(value, [value, 2 * value]) == stated
-
-
-def test_rounding_moves_a_saving_by_at_most_a_tenth_and_never_past_the_bill():
-    draw = random.Random(1)
-    for _ in range(1000):
-        bill = -(10 ** draw.uniform(0, 5))
-        assert bill <= supported(bill, [bill, bill * draw.uniform(0, 3)], least=bill) <= 0.9 * bill

@@ -10,7 +10,6 @@ import numpy as np
 from msgspec.structs import replace
 
 from stowplan_autoscaling.inputs.keys import Key
-from stowplan_autoscaling.judge.verdicts.statistics import quantile
 from stowplan_autoscaling.loading.queries.labels import BY_NAMESPACE, cost_labels
 from stowplan_autoscaling.results.allocation import (
     COST_POINTS,
@@ -29,6 +28,7 @@ from stowplan_autoscaling.runs.measures.run_tables import Floats
 if TYPE_CHECKING:
     from stowplan_autoscaling.loading.load import LoadedSimulation
     from stowplan_autoscaling.runs.measuring import Measures
+    from stowplan_autoscaling.runs.storage.comparison import Band
 
 
 _CURVES: Final = 8
@@ -48,11 +48,11 @@ class Rows(NamedTuple):
         return {share.name: rounded(share.monthly) for share, _ in self.shares}
 
 
-def simulated_rows(loaded: LoadedSimulation, runs: Sequence[Measures], label: str) -> Rows:
-    """Return the means over the seeds. Costs are scaled to add up to the median, which the verdict quotes."""
+def simulated_rows(loaded: LoadedSimulation, runs: Sequence[Measures], label: str, bands: Mapping[str, Band]) -> Rows:
+    """Return the means over the seeds. Costs are scaled to add up to that of `bands`, which the verdict quotes."""
     values = _label_values(loaded, label) if label else {}
     spent = sum(map(_settled_cost, runs))
-    monthly = quantile([run.values.get("costPerMonth", 0.0) for run in runs], 0.5)
+    monthly = bands["costPerMonth"].median if "costPerMonth" in bands else 0.0
     shares, used = [], {}
     for name in sorted({name for run in runs for name in run.footprints}):
         own = [run.footprints[name] for run in runs if name in run.footprints]

@@ -75,7 +75,15 @@ from stowplan_scheduler.timestamps import format_time
 from .allocation import simulated_rows
 from .billed import allocations_of
 from .changed_curves import changed_curves
-from .costs import as_reported, costings_of, with_cost, with_share, without_restarts, without_unknown_prices
+from .costs import (
+    as_reported,
+    costings_of,
+    with_cost,
+    with_paired_costs,
+    with_share,
+    without_restarts,
+    without_unknown_prices,
+)
 from .findings import explanations_of, findings_of
 from .reviewing import (
     checks_of,
@@ -126,6 +134,8 @@ def judged_runs(
     priced = {name for name, costing in costings.items() if costing.basis == "requests"}
     found = unknown.neutral_runs(with_settled_nodes(as_reported(plan, costings, found)))
     bands = {name: _bands(plan, name, found) for name in names}
+    for name, costing in costings.items():
+        bands[name] = with_paired_costs(bands[name], _seeds(plan, name, plan.baseline, found), costing)
     metrics = _metrics(plan, bands, found)
     medians = {metric: each.median for metric, each in bands[plan.baseline].items()}
     defaults = with_workloads(plan.outcomes, medians)
@@ -157,7 +167,9 @@ def judged_runs(
         for metric, judged in decision.differences.items():
             differences[name, plan.baseline, metric] = with_share(judged, costings[name])
     runs = {name: [each for each in _of(plan, name, found) if each is not None] for name in names}
-    simulated = {name: simulated_rows(plan.loaded[name], own, plan.by) for name, own in runs.items() if own}
+    simulated = {
+        name: simulated_rows(plan.loaded[name], own, plan.by, bands[name]) for name, own in runs.items() if own
+    }
     allocations, costs = allocations_of(plan, simulated), {name: rows.costs() for name, rows in simulated.items()}
     listed = _listed_workloads(plan, changed, found)
     workloads = {
@@ -238,6 +250,7 @@ def judged_runs(
         is_estimate=is_estimate,
         coverage=coverage,
         decisions=decisions,
+        bands=bands,
     )
     recommendation = Recommendation(evidence, has_results=bool(found))
     report = ComparisonReport(

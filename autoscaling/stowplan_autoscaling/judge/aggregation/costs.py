@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 import dataclasses
-from collections.abc import Collection, Mapping
+from collections.abc import Collection, Mapping, Sequence
 from typing import TYPE_CHECKING
 
 from msgspec.structs import replace
@@ -15,11 +15,11 @@ from stowplan_autoscaling.judge.pricing.costing import OF_NODES, Costing, Eviden
 from stowplan_autoscaling.judge.pricing.passed_over import cheaper_gpus, freed_architecture, unscaled_nodes
 from stowplan_autoscaling.judge.pricing.swaps import doubt_about_swaps
 from stowplan_autoscaling.judge.verdicts.moved_outcomes import FLOORS
-from stowplan_autoscaling.judge.verdicts.outcomes import BILLS, COSTS
+from stowplan_autoscaling.judge.verdicts.outcomes import BILLS, COSTS, FOOTPRINT
 from stowplan_autoscaling.judge.verdicts.statistics import band, quantile
 from stowplan_autoscaling.results.cost_choice import CostChoice
 from stowplan_autoscaling.results.levels import rounded
-from stowplan_autoscaling.runs.storage.comparison import CandidateReport, ComparisonReport, Control, Difference
+from stowplan_autoscaling.runs.storage.comparison import Band, CandidateReport, ComparisonReport, Control, Difference
 from stowplan_autoscaling.spec.measures import family_of
 from stowplan_autoscaling.spec.option_terms import terms_of
 
@@ -99,6 +99,26 @@ def without_restarts(
             own = {name: rounded(run.values[name] - figures[name] + today.values[name]) for name in names}
             runs[cell] = replace(run, values=run.values | own)
     return runs
+
+
+def with_paired_costs(
+    bands: Mapping[str, Band], seeds: Sequence[tuple[Measures, Measures]], costing: Costing
+) -> dict[str, Band]:
+    """Return a candidate's bands, with each cost at the baseline's median plus the median difference.
+
+    `seeds` pairs its runs with the baseline's. Two medians may come from different seeds, so that a table of them
+    contradicts the saving: 100, 110, 150 against 90, 80, 140 saves 10, although the medians differ by 20.
+    """
+    paired = dict(bands)
+    sides = [(costing.reference(today).values, run.values) for run, today in seeds]
+    for metric in bands.keys() & {*COSTS, FOOTPRINT}:
+        pairs = [(old[metric], new[metric]) for old, new in sides if metric in old and metric in new]
+        # The median of two seeds is their mean, which adds up already.
+        if len(pairs) > 2:
+            before = quantile([old for old, _ in pairs], 0.5)
+            rise = quantile([new - old for old, new in pairs], 0.5)
+            paired[metric] = replace(bands[metric], median=rounded(before + rise))
+    return paired
 
 
 def with_share(difference: Difference, costing: Costing) -> Difference:

@@ -57,6 +57,8 @@ class Evidence:
     is_estimate: bool = False
     coverage: Coverage = field(default_factory=Coverage)
     decisions: Mapping[str, Decision] = field(default_factory=dict)
+    bands: Mapping[str, Mapping[str, Band]] = field(default_factory=dict)
+    """The figures of the table, by candidate and metric."""
 
     def decision(self, name: str) -> Decision:
         """Return the judge's decision about a candidate."""

@@ -2,8 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterator, Sequence
-from math import floor, inf, log10
+from collections.abc import Iterator
 from typing import Final
 
 from stowplan_autoscaling.results.levels import rounded
@@ -23,7 +22,6 @@ from .subject import Subject
 _MONTHLY: Final = "costPerMonth"
 SAME_COST: Final = 0.02
 """Seeds agree on a difference in cost if their range is within this share of it."""
-_MOST_ROUNDING: Final = 0.1
 _PETTY_AMOUNT: Final = 2
 _PETTY_SHARE: Final = 0.001
 
@@ -40,15 +38,7 @@ def stated_cost(subject: Subject) -> StatedCost | None:
     doubt = doubt_of(report, cost) if cost.median else ""
     if not is_clear(candidate, cost) or is_negligible(cost) or not cost.median:
         return StatedCost(monthly=0.0, share=0.0, doubt=doubt)
-    bill = subject.restart_costs.bill.median if subject.restart_costs else -inf
-    monthly = supported(
-        cost.median, cost_by_seed(report, candidate.name), least=bill if bill <= cost.median < 0 else -inf
-    )
-    if releases is not None:
-        # Its seeds differ by whole nodes, and one digit of their mean would contradict the table.
-        monthly = float(f"{cost.median:.2g}")
-    share = None if cost.share is None else rounded(cost.share * monthly / cost.median)
-    return StatedCost(monthly=monthly, share=share, unrounded=cost.median, doubt=doubt)
+    return StatedCost(monthly=cost.median, share=cost.share, unrounded=cost.median, doubt=doubt)
 
 
 def gated_rises(subject: Subject) -> Iterator[GatedRise]:
@@ -125,22 +115,6 @@ def cost_by_seed(report: ComparisonReport, name: str) -> list[float]:
     if candidate.cost_choice.gated_rise is None and (not is_read or is_negligible(cost)):
         return []
     return list(candidate.cost_choice.rises)
-
-
-def supported(value: float, amounts: Sequence[float], least: float = -inf) -> float:
-    """Return a value without the digits in which the seeds' `amounts` differ.
-
-    It moves by at most a tenth, and not below `least`: a saving of 596 is "about 590" if the bill falls by 596.
-    """
-    spread = max(amounts, default=0.0) - min(amounts, default=0.0)
-    if not value or spread <= SAME_COST * abs(value):
-        return value
-    places = -floor(log10(min(spread, abs(value))))
-    short = round(value, places)
-    if short < least or abs(short - value) > _MOST_ROUNDING * abs(value):
-        places = max(places, 1 - floor(log10(abs(value))))
-        short = round(value, places)
-    return short if short >= least else round(short + 10.0**-places, places)
 
 
 def deciding_releases(candidate: CandidateReport) -> AfterReleases | None:

@@ -79,7 +79,8 @@ class Band(ReportPart, frozen=True, kw_only=True):
     """A number over the seeds.
 
     low and high are the smallest and the largest with fewer than 20 seeds, else the 5 % and 95 % quantiles. `values`:
-    one per seed, in the order of the seeds; None where the run is missing or has no such number.
+    one per seed, in the order of the seeds; None where the run is missing or has no such number. The median of a
+    candidate's cost, node-hours and replica-hours is the baseline's plus the median difference.
     """
 
     median: float
@@ -198,7 +199,7 @@ class StatedCost(ReportPart, frozen=True, kw_only=True):
     """The change of the monthly cost as the headline states it. It is 0 unless the runs show a clear difference."""
 
     monthly: float
-    """Negative for a saving. It lacks the digits in which the seeds differ, which `unrounded` has."""
+    """Negative for a saving. Earlier releases left out the digits in which the seeds differ, which `unrounded` has."""
     share: float | None
     unrounded: float = 0.0
     doubt: CostDoubt = ""
