@@ -99,6 +99,12 @@ def test_a_task_page_shows_what_its_commands_print(terminal, repository, name):
     assert page == terminal.refreshed(page), "run `make answers`, and check the text around the answers"
 
 
+@pytest.mark.slow
+def test_the_keda_worker_keeps_its_limit_only_with_the_lower_target(terminal):
+    answer = " ".join(terminal.run("compare -f examples/keda-worker/simulation.yaml --no-report").stdout.split())
+    assert answer.startswith("Use lower-target: it meets all limits, which today does not")
+
+
 def test_an_excerpt_follows_a_paragraph_that_has_moved_and_changed():
     printed = ["Saves 9 USD.", "Change", "Findings", "Cost a month: 91 USD", "Why"]
     shown = ["Saves 5 USD.", "[...]", "Cost a month: 95 USD"]

@@ -63,6 +63,48 @@ def test_a_scaled_job_runs_one_job_for_each_message(tmp_path):
     assert not played.report.warnings
 
 
+def unnamed(*objects, kind="Deployment", worker=None):
+    """Return a Simulation of a worker without spec.metrics.sources."""
+    document = queued(*objects, rate=steps(("0s", 0)), kind=kind, worker=worker, duration="3m")
+    document["spec"]["metrics"]["sources"] = []
+    return document
+
+
+@pytest.mark.parametrize(
+    ("trigger", "warning"),
+    [
+        ({"type": "redis", "metadata": {"listName": "work"}}, ""),
+        ({"type": "kafka", "metadata": {"consumerGroup": "g", "lagThreshold": "5"}}, "partitions, which are not known"),
+        ({"type": "prometheus", "metadata": {"query": "jobs", "threshold": "5"}}, "read the length of the queue work"),
+    ],
+)
+def test_the_only_trigger_of_a_worker_reads_its_queue(tmp_path, trigger, warning):
+    scaled = keda("ScaledObject", trigger, minReplicaCount=1)
+    report = play(tmp_path, unnamed(deployment(), scaled, worker={"waitPerMessage": "1h", "initialBacklog": 20})).report
+    assert report.workloads[0].replicas.final == 4
+    assert [warning in text for text in report.warnings] == [True] * bool(warning)
+
+
+def test_the_only_trigger_of_a_scaled_job_reads_its_queue(tmp_path):
+    document = unnamed(scaled_job(), kind="ScaledJob", worker={"waitPerMessage": "20s", "initialBacklog": 3})
+    assert [row.end for row in play(tmp_path, document).pods("ScaledJob shop/web")] == ["Succeeded"] * 3
+
+
+@pytest.mark.parametrize("doubt", ["two queues", "two triggers", "a rate"])
+def test_a_trigger_that_may_read_something_else_gets_the_line_to_add(tmp_path, doubt):
+    query = "sum(rate(requests_total[1m]))" if doubt == "a rate" else "jobs"
+    scaled = keda("ScaledObject", {"type": "prometheus", "metadata": {"query": query, "threshold": "5"}})
+    if doubt == "two triggers":
+        scaled["spec"]["triggers"].append({"type": "redis", "metadata": {"listName": "work"}})
+    document = unnamed(deployment(), scaled)
+    if doubt == "two queues":
+        document["spec"]["demand"].append({**document["spec"]["demand"][0], "name": "more"})
+    with pytest.raises(
+        InputError, match=r"add there: - {name: queue, type: External, demand: work, value: QueueLength}"
+    ):
+        load_simulation(write(tmp_path, document))
+
+
 def test_a_trickle_of_messages_does_not_start_a_job_at_every_poll(tmp_path):
     rate = {"constant": {"value": 1}, "per": "4m"}
     played = play(tmp_path, queued(scaled_job(), rate=rate, kind="ScaledJob", worker={"waitPerMessage": "20s"}))

@@ -22,6 +22,7 @@ if TYPE_CHECKING:
     from stowplan_autoscaling.cosim.world import World
     from stowplan_autoscaling.loading.manifests import Manifest
 
+    from .recorded_metrics import RecordedMetrics
     from .trigger_sources import TriggerSources
 
 KIND: Final = "ScaledJob"
@@ -31,9 +32,10 @@ _ROUNDING: Final = 1e-6
 class ScaledJobLoop:
     """This class is the scale loop of one ScaledJob."""
 
-    def __init__(self, world: World, manifest: Manifest, sources: TriggerSources) -> None:
+    def __init__(self, world: World, manifest: Manifest, sources: TriggerSources, recorded: RecordedMetrics) -> None:
         self._world = world
         self._sources = sources
+        self._recorded = recorded
         self._described = manifest.described
         self._scaled, job = scaled_job_of(manifest)
         self._triggers = self._scaled.triggers()
@@ -94,7 +96,9 @@ class ScaledJobLoop:
         world.kernel.later(world.kernel.now + spec.polling_interval * SECOND, self._poll)
         readings = []
         for trigger in self._triggers:
-            reading, _ = self._sources.read(trigger, world.kernel.now)
+            reading = self._recorded.reading(self._described, trigger, world.kernel.now)
+            if reading is None:
+                reading, _ = self._sources.read(trigger, world.kernel.now)
             if reading.error:
                 world.event("KEDAScalerFailed", self._described, reading.error, source="keda-operator", kind="Warning")
             elif trigger.type != "prometheus":

@@ -69,7 +69,7 @@ def check(spec: SimulationSpec, objects: Sequence[Manifest]) -> Iterator[str]:
         yield from check_autoscaler(manifest, spec, known)
     yield from check_applications(spec, objects)
     for manifest in (each for each in objects if each.kind == "ScaledJob"):
-        check_scaled_job(manifest, spec)
+        check_scaled_job(manifest, spec, known)
     yield from uncapped(spec, known)
     yield from outdated_triggers(objects)
     yield from check_waits(objects)

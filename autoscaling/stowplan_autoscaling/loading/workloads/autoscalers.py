@@ -26,6 +26,7 @@ from stowplan_autoscaling.keda.objects import PAUSE_REPLICAS
 from stowplan_autoscaling.keda.triggers import KAFKA, Trigger
 from stowplan_autoscaling.loading.known import Known
 from stowplan_autoscaling.loading.manifests import Manifest
+from stowplan_autoscaling.loading.owners import target_of
 from stowplan_autoscaling.spec.errors import near
 from stowplan_autoscaling.spec.simulation import SimulationSpec
 from stowplan_scheduler.quantity import parse_quantity
@@ -95,7 +96,7 @@ def check_autoscaler(manifest: Manifest, spec: SimulationSpec, known: Known) -> 
 def measured_resources(manifest: Manifest, spec: SimulationSpec, known: Known) -> set[str]:
     """Which of cpu and memory an autoscaler scales on. Raises InputError for one that a run cannot model."""
     if manifest.kind == "ScaledJob":
-        check_scaled_job(manifest, spec)
+        check_scaled_job(manifest, spec, known)
         return set()
     if manifest.kind == "ScaledObject":
         check_scaled_object_of(manifest, spec, known)
@@ -229,9 +230,18 @@ def check_scaled_object_of(manifest: Manifest, spec: SimulationSpec, known: Know
     _check_sources(manifest, _unrecorded(scaled, known), spec)
 
 
-def check_scaled_job(manifest: Manifest, spec: SimulationSpec) -> None:
+def check_scaled_job(manifest: Manifest, spec: SimulationSpec, known: Known) -> None:
     """Raises InputError for a ScaledJob that KEDA would refuse, or without the metrics that it asks for."""
-    _check_sources(manifest, scaled_job_of(manifest)[0].triggers(), spec)
+    triggers = external_triggers(manifest)
+    unknown = [trigger for trigger in triggers if not known.has_own_metric(manifest.described, trigger.metric, {})]
+    _check_sources(manifest, unknown, spec)
+
+
+def external_triggers(scaler: Manifest) -> list[ExternalTrigger]:
+    """Return the KEDA triggers other than CPU, memory and cron. Raises FieldError, InputError."""
+    if scaler.kind == "ScaledJob":
+        return _with_sources(scaled_job_of(scaler)[0].triggers())
+    return _with_sources(check_scaled_object(scaled_object_of(scaler)))
 
 
 def _check_sources(manifest: Manifest, triggers: Iterable[Trigger], spec: SimulationSpec) -> None:
@@ -241,11 +251,13 @@ def _check_sources(manifest: Manifest, triggers: Iterable[Trigger], spec: Simula
             message = f"several sources are called {shown(name)}, and a trigger has no selector: give each its own name"
             raise manifest.error(f"spec.triggers[{trigger.index}]", message)
         if trigger.source_among(offered) not in offered:
-            message = (
-                f"no source of type External called {shown(trigger.name or trigger.metric)} in spec.metrics.sources"
-            )
-            field = f"spec.triggers[{trigger.index}]"
-            raise MissingMetricError.at(manifest, field, message + near(trigger.name or trigger.metric, offered))
+            name = trigger.name or trigger.metric
+            message = f"no source of type External called {shown(name)} in spec.metrics.sources{near(name, offered)}"
+            workers = [entry.name for entry in spec.demand if entry.worker and str(entry.target) == target_of(manifest)]
+            if workers:
+                line = f"- {{name: {name}, type: External, demand: {workers[0]}, value: QueueLength}}"
+                message += f"; if it reads the length of the queue {workers[0]}, add there: {line}"
+            raise MissingMetricError.at(manifest, f"spec.triggers[{trigger.index}]", message)
 
 
 def _with_sources(triggers: Iterable[Trigger]) -> list[ExternalTrigger]:
@@ -264,10 +276,15 @@ def uncapped(spec: SimulationSpec, known: Known) -> Iterator[str]:
     partitions = partitions_of(spec)
     sources = {each.name: each for each in spec.metrics.sources if each.type == "External"}
     for manifest in known.scaled_objects:
-        for trigger in _unrecorded(scaled_object_of(manifest), known):
-            source = sources[trigger.source_among(sources)]
-            if trigger.type in KAFKA and source.value == "QueueLength" and source.demand not in partitions:
+        triggers = (each for each in _unrecorded(scaled_object_of(manifest), known) if each.type in KAFKA)
+        read = (sources[trigger.source_among(sources)] for trigger in triggers)
+        queues = [source.demand for source in read if source.value == "QueueLength"]
+        if spec.recording is None and any(trigger.type in KAFKA for trigger in external_triggers(manifest)):
+            own = (entry for entry in spec.demand if str(entry.target) == target_of(manifest))
+            queues += [entry.name for entry in own if entry.worker and entry.worker.metrics]
+        for queue in queues:
+            if queue not in partitions:
                 yield (
                     f"{manifest.described}: KEDA caps the replicas at the topic's partitions, which are not known: "
-                    f"give the worker of {source.demand} a downstream with partitions"
+                    f"give the worker of {queue} a downstream with partitions"
                 )
