@@ -80,6 +80,9 @@ def doubt_blocks(report: ComparisonReport, subjects: Sequence[Subject]) -> list[
     if report.backtest is not None:
         # The changed workloads have their own doubts and gaps, and the error of the others does not matter here.
         backtest = parts.backtest_sentence(replace(report.backtest, workloads=()))
+        if not any(gap.code == "poor-backtest" and gap.candidates for gap in report.coverage.gaps):
+            # Such a gap says what differs.
+            backtest = f"{backtest} {parts.difference_sentence(report.backtest)}".rstrip()
     doubts = [missed_incident_sentences(report, subjects), *_lines(subjects, _doubts)]
     if all_do_harm(subjects):
         behind_harm = [note.sentences for note in notes if note.code in _BEHIND_HARM]

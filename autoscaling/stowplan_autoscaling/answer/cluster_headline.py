@@ -9,7 +9,7 @@ from stowplan_autoscaling.inputs.keys import Key
 from stowplan_autoscaling.judge.amounts import counted
 from stowplan_autoscaling.results.findings.causes.traits import Trait
 from stowplan_autoscaling.results.findings.templates import named
-from stowplan_autoscaling.results.findings.wording import filled, has_trait, reason_clauses, templates_of
+from stowplan_autoscaling.results.findings.wording import cause_clauses, filled, has_trait, reason_clauses, templates_of
 from stowplan_autoscaling.runs.storage.comparison import Finding
 
 _TWO_LINES: Final = 145
@@ -43,11 +43,11 @@ def _cause(found: Finding) -> str:
     if code is None:
         return ""
     if "reason" in found.evidence:
-        return next(iter(reason_clauses(found.evidence, *found.objects)), "")
+        return next(iter(reason_clauses(found.evidence, *found.objects, simulated=found.simulated)), "")
     cause = code.causes.get(found.cause)
     if cause is None:
         return ""
-    clauses = [filled(template, found) for template in cause.why]
+    clauses = cause_clauses(cause, found)
     if not clauses and cause.title and found.down_workload:
         # The symptom is all that is known about why it is down.
         clauses = [filled(cause.title.replace("{object}", "it"), found)]

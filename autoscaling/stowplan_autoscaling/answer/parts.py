@@ -12,6 +12,7 @@ from typing import Final
 
 from stowplan_autoscaling.inputs.keys import Key
 from stowplan_autoscaling.judge.amounts import amount, change, counted, money, percent, share_of
+from stowplan_autoscaling.judge.confidence.differences import describe_difference
 from stowplan_autoscaling.judge.verdicts.candidate_outcome import POOR_BACKTEST, candidate_outcome, is_poor
 from stowplan_autoscaling.judge.verdicts.outcomes import HARMS
 from stowplan_autoscaling.judge.verdicts.stated_cost import SAME_COST, cost_by_seed
@@ -136,6 +137,15 @@ def far_off(backtest: Backtest | None) -> str:
         return ""
     worst = max(backtest.decisive_totals, key=lambda total: abs(total.error or 0.0))
     return f"the replay is far off the recording ({worst.title} {percent(worst.error or 0.0)}), so this is rough"
+
+
+def difference_sentence(backtest: Backtest | None) -> str:
+    """Return what differs most in a replay that is far off, or else ""."""
+    if backtest is None or not is_poor(backtest):
+        return ""
+    totals = sorted(backtest.decisive_totals, key=lambda total: -abs(total.error or 0.0))
+    differences = backtest.differences_of(totals)
+    return sentence(describe_difference(differences[0], backtest)) if differences else ""
 
 
 def is_close(backtest: Backtest | None) -> bool:

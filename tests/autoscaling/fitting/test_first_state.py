@@ -83,7 +83,7 @@ def test_removed_nodes_take_the_zones_of_later_ones():
 def test_a_removed_node_has_the_catalog_s_size_and_price_until_its_last_sample():
     files = fitted(gone={"x": 16})
     assert first(files, "Node")[-1]["status"]["capacity"]["cpu"] == "16"
-    assert files["data/recorded.csv"].decode().splitlines()[1:3] == ["0,3,1.1", "630,2,0.4"]
+    assert files["data/recorded.csv"].decode().splitlines()[1:3] == ["0,3,1.1,3", "630,2,0.4,2"]
 
 
 @pytest.mark.parametrize(("drained_from", "is_lost"), [(480, True), (600, False)])

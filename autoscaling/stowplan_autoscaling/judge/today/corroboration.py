@@ -46,7 +46,7 @@ def with_recorded_outages(
         outages.remove(real)
         cost = replace(found.cost, outage_seconds=real.seconds, unserved=0.0)
         figures: dict[str, int | float | str] = {"seconds": real.seconds, "outages": 1, "recorded_at": real.at}
-        findings.append(restated(replace(found, cost=cost), found.evidence | figures))
+        findings.append(restated(replace(found, cost=cost), found.evidence | figures, recorded=figures))
     return findings, [_with_only(ended, unmatched.get(ended.objects[0], [])) for ended in past]
 
 

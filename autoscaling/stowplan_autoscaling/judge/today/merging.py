@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Sequence
+from collections.abc import Collection, Sequence
 from typing import TypeVar
 
 from msgspec.structs import replace
@@ -101,6 +101,8 @@ def _with_facts(found: _Found, symptoms: Sequence[report.Finding]) -> _Found:
     """Return a run's finding with the real cluster's duration and count of pods, and with the workload that is down."""
     evidence = dict(found.evidence)
     for symptom in symptoms:
+        if found.simulated:
+            evidence.setdefault("real_title", symptom.title)
         is_down = bool(symptom.down_workload)
         is_unready = has_trait(found, Trait.NOT_READY) and not found.cost.outage_seconds
         if is_down and (is_unready or found.code == "no-ready-pod" or has_trait(found, Trait.RECORDED)):
@@ -114,7 +116,11 @@ def _with_facts(found: _Found, symptoms: Sequence[report.Finding]) -> _Found:
     return found if evidence == found.evidence else restated(found, evidence)
 
 
-def restated(found: _Found, evidence: dict[str, int | float | str]) -> _Found:
-    """Return a finding with other evidence, and with the sentences that follow from it."""
-    stated = merged([replace(found, evidence=evidence)])
+def restated(found: _Found, evidence: dict[str, int | float | str], recorded: Collection[str] = ()) -> _Found:
+    """Return a finding with other evidence, and with its sentences. The `recorded` keys now have real values."""
+    real = set(recorded)
+    if "lasted" in evidence:
+        real |= {"seconds", "longest", "pods"} if has_trait(found, Trait.LACKS_NODE) else {"seconds", "longest"}
+    simulated = tuple(key for key in found.simulated if key not in real)
+    stated = merged([replace(found, evidence=evidence, simulated=simulated)])
     return replace(stated, text=sentence(stated)) if isinstance(stated, Finding) else stated

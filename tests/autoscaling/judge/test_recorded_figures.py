@@ -1,0 +1,75 @@
+"""In the answer about today, a time or a count is the recorded one, or says that it is simulated."""
+
+import pytest
+from msgspec.structs import asdict
+
+from stowplan_autoscaling.answer.cluster_headline import broken_headline
+from stowplan_autoscaling.answer.incidents import usual_wait_sentence
+from stowplan_autoscaling.judge.today.merging import with_real_figures
+from stowplan_autoscaling.judge.today.recorded_figures import with_recorded_figures
+from stowplan_autoscaling.loading.load import load_simulation
+from stowplan_autoscaling.results.findings import finding
+from stowplan_autoscaling.results.findings.symptom_code import SYMPTOM
+from stowplan_autoscaling.results.survey import PastIncident
+from stowplan_autoscaling.runs.storage.comparison import Finding
+from support.drill_clusters import Cluster
+
+WEB = "Deployment shop/web"
+HPA = "HorizontalPodAutoscaler shop/web"
+JOB = "Job ci/build"
+
+
+def of_run(code, *objects, **evidence):
+    return Finding(**asdict(finding(code, objects, **evidence)), text="", seeds=(1,))
+
+
+def at_maximum():
+    reading = {"metric": "memory", "value": 155, "target": 50, "metric_unit": "%"}
+    return of_run("hpa-at-max", HPA, WEB, cause="not-falling", replicas=4, seconds=550, **reading)
+
+
+def recorded(tmp_path, rows="0,2\n3600,2"):
+    (tmp_path / "recorded.csv").write_text(f"seconds,{WEB}\n{rows}\n")
+    cluster = Cluster().deployment("web", 2)
+    return load_simulation(cluster.write(tmp_path, duration="1h", recording={"file": "recorded.csv"}))
+
+
+def job_wait(**counts):
+    return PastIncident(workload=JOB, kind="job-wait", seconds=420, at="10:14 UTC", **counts)
+
+
+@pytest.mark.parametrize(
+    ("rows", "time"),
+    [("0,4\n3600,4", "60 min"), ("0,2\n2400,4\n3600,4", "20 min"), ("0,2\n3600,2", "9.2 min in the simulation")],
+)
+def test_the_time_at_the_maximum_is_the_recorded_one(tmp_path, rows, time):
+    found = with_recorded_figures(at_maximum(), recorded(tmp_path, rows), ())
+    assert found.title == f"{HPA} stayed at maxReplicas (4) for {time}"
+
+
+def test_a_fault_that_the_snapshot_shows_without_a_time_has_no_figure(tmp_path):
+    symptom = finding(SYMPTOM, [HPA], cause="at-max")
+    (found,) = with_real_figures([with_recorded_figures(at_maximum(), recorded(tmp_path), ())], [symptom])
+    assert found.title == f"{HPA} asks for more than its maxReplicas"
+
+
+@pytest.mark.parametrize(("waits", "time"), [([job_wait()], "7 min to start"), ([], "90 s to start in the simulation")])
+def test_the_wait_of_jobs_is_the_recorded_one(tmp_path, waits, time):
+    found = with_recorded_figures(of_run("jobs-waited-at-limit", JOB, longest=90), recorded(tmp_path), waits)
+    assert found.title.endswith(f"waited up to {time}")
+
+
+def test_the_cause_in_a_headline_says_that_its_figure_is_simulated(tmp_path):
+    lost = of_run("requests-failed", WEB, share=0.2, reason="node-launch", delay=200)
+    headline = broken_headline([with_recorded_figures(lost, recorded(tmp_path), ())])
+    assert headline.endswith("because new pods waited 3.3 min for a node in the simulation.")
+
+
+@pytest.mark.parametrize(("pods", "waited", "is_usual"), [(14, 14, True), (14, 8, True), (14, 7, False), (2, 2, False)])
+def test_a_wait_is_usual_if_most_pods_had_it(pods, waited, is_usual):
+    assert job_wait(pods=pods, waited=waited).is_usual == is_usual
+
+
+def test_a_usual_wait_has_the_recorded_count():
+    sentence = usual_wait_sentence(job_wait(pods=14, waited=9))
+    assert sentence == "9 of 14 new pods of ci/build waited for a node, for up to 7 min."
