@@ -218,7 +218,11 @@ def test_a_goal_on_an_unknown_workload_is_refused(tmp_path, metric, message):
     [
         (20, "x", "No harm found. Saves 730 USD a month (5.0%)"),
         (22, "today", "No harm found. The cost does not clearly change."),
-        (24, "today", "Not evaluated: from 00:00 to 00:09 UTC, the cluster averaged 24.0 nodes, but 20.0 in the replay"),
+        (
+            24,
+            "today",
+            "Not evaluated: from 00:00 to 00:09 UTC, the cluster averaged 24.0 nodes, but 20.0 in the replay",
+        ),
     ],
 )
 def test_a_saving_within_the_backtest_error_is_inconclusive(tmp_path, nodes, recommended, summary):

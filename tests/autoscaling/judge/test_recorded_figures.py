@@ -6,12 +6,13 @@ from msgspec.structs import asdict
 from stowplan_autoscaling.answer.cluster_headline import broken_headline
 from stowplan_autoscaling.answer.incidents import usual_wait_sentence
 from stowplan_autoscaling.judge.today.merging import with_real_figures
-from stowplan_autoscaling.judge.today.recorded_figures import with_recorded_figures
+from stowplan_autoscaling.judge.today.recorded_figures import slow_starts_of, with_recorded_figures
 from stowplan_autoscaling.loading.load import load_simulation
 from stowplan_autoscaling.results.findings import finding
 from stowplan_autoscaling.results.findings.symptom_code import SYMPTOM
 from stowplan_autoscaling.results.survey import PastIncident
 from stowplan_autoscaling.runs.storage.comparison import Finding
+from stowplan_autoscaling.spec.recording import RecordingSpec
 from support.drill_clusters import Cluster
 
 WEB = "Deployment shop/web"
@@ -68,6 +69,13 @@ def test_the_cause_in_a_headline_says_that_its_figure_is_simulated(tmp_path):
 @pytest.mark.parametrize(("pods", "waited", "is_usual"), [(14, 14, True), (14, 8, True), (14, 7, False), (2, 2, False)])
 def test_a_wait_is_usual_if_most_pods_had_it(pods, waited, is_usual):
     assert job_wait(pods=pods, waited=waited).is_usual == is_usual
+
+
+def test_only_a_first_start_that_takes_minutes_longer_is_stated():
+    times = [("FirstStart", "45s", WEB), ("FirstRun", "4m30s", "hub"), ("NodeBoot", "8m", "gpu")]
+    measured = [{"timing": timing, "value": value, "nodes": 4, "subject": name} for timing, value, name in times]
+    (start,) = slow_starts_of(RecordingSpec.model_validate({"measured": measured}))
+    assert (start.subject, start.seconds, start.nodes) == ("namespace hub", 270, 4)
 
 
 def test_a_usual_wait_has_the_recorded_count():

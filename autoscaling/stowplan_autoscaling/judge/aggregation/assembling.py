@@ -26,6 +26,7 @@ from stowplan_autoscaling.judge.pricing.assumed_load import with_idle_rise
 from stowplan_autoscaling.judge.pricing.costing import Costing
 from stowplan_autoscaling.judge.today.findings import findings_of_today
 from stowplan_autoscaling.judge.today.idle_autoscaler import nodes_of_today
+from stowplan_autoscaling.judge.today.recorded_figures import slow_starts_of
 from stowplan_autoscaling.judge.verdicts.case import case_of, rescaled
 from stowplan_autoscaling.judge.verdicts.judge import Decision, judge
 from stowplan_autoscaling.judge.verdicts.needed_checks import edits_scheduler, profile_check
@@ -291,6 +292,7 @@ def judged_runs(
         node_groups=(*group_names(whole.first.written), *added_groups(*whole.loaded.values())),
         nodes=nodes,
         incidents=read_incidents(whole.source) if spec.recording else (),
+        slow_starts=slow_starts_of(spec.recording),
         snapshot_monthly=_snapshot_monthly(plan, nodes),
         rulings=tuple(ruling for each in decisions.values() for ruling in each.rulings),
         needs_more_seeds=any(each.needs_more_seeds for each in decisions.values()),

@@ -8,17 +8,20 @@ from typing import TYPE_CHECKING, Final
 import numpy as np
 from msgspec.structs import replace
 
+from stowplan_autoscaling.kernel import SECOND
 from stowplan_autoscaling.results.findings.causes.traits import Trait
 from stowplan_autoscaling.results.findings.wording import has_trait
 from stowplan_autoscaling.results.hpa_history import SECONDS_AT_MAX
-from stowplan_autoscaling.results.survey import PastIncident
+from stowplan_autoscaling.results.survey import PastIncident, SlowStart
 from stowplan_autoscaling.runs.storage.comparison import Finding
 
 from .merging import restated
 
 if TYPE_CHECKING:
     from stowplan_autoscaling.loading.load import LoadedSimulation
+    from stowplan_autoscaling.spec.recording import RecordingSpec
 
+_SLOW_START: Final = 120 * SECOND
 _TIMES: Final = ("seconds", "longest", "delay", "waited", "lost")
 _COUNTS: Final = ("outages", "kills", "pods", "jobs", "cycles", "reversals", "failed", "instances", "share")
 """These keys of the evidence say for how long and how often something happened in a run."""
@@ -33,6 +36,16 @@ def with_recorded_figures(found: Finding, loaded: LoadedSimulation, incidents: S
     if not figures:
         return found
     return restated(replace(found, simulated=tuple(figures)), found.evidence | recorded, recorded=recorded)
+
+
+def slow_starts_of(recording: RecordingSpec | None) -> tuple[SlowStart, ...]:
+    """Return the measured starts on new nodes that took minutes longer than others, the longest first."""
+    starts = []
+    for found in recording.measured if recording else ():
+        if found.timing in {"FirstStart", "FirstRun"} and found.value >= _SLOW_START:
+            subject = f"namespace {found.subject}" if found.timing == "FirstRun" else found.subject
+            starts.append(SlowStart(subject=subject, seconds=found.value / SECOND, nodes=found.nodes))
+    return tuple(sorted(starts, key=lambda start: -start.seconds))
 
 
 def _read_figures(found: Finding, loaded: LoadedSimulation, incidents: Sequence[PastIncident]) -> dict[str, float]:

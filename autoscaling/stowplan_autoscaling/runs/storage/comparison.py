@@ -21,7 +21,7 @@ from stowplan_autoscaling.results.releases import AfterReleases
 from stowplan_autoscaling.results.report import Finding as RunFinding
 from stowplan_autoscaling.results.report import ReportPart
 from stowplan_autoscaling.results.review import Review
-from stowplan_autoscaling.results.survey import PastIncident, PoolSize, SurveyedNode
+from stowplan_autoscaling.results.survey import PastIncident, PoolSize, SlowStart, SurveyedNode
 from stowplan_autoscaling.results.transition import Transition
 from stowplan_autoscaling.results.usual_peak import PeakCoverage, UsualPeak
 from stowplan_autoscaling.spec.selection import is_selected
@@ -547,6 +547,8 @@ class ComparisonReport(ReportPart, frozen=True, kw_only=True):
     """Set if the levels of two weeks were read. The rulings that they led to have the `check` "peak"."""
     incidents: tuple[PastIncident, ...] = ()
     """The ended outages and waits for a node that the history shows, the longest first."""
+    slow_starts: tuple[SlowStart, ...] = ()
+    """The long waits that the history shows for pods that had a new node already, the longest first."""
 
     @property
     def real_names(self) -> RealNames:
