@@ -42,7 +42,9 @@ _COST_RULES: Final[dict[CostRule, str]] = {
     "measured": "the nodes, against the untouched cluster",
 }
 _SETTLES: Final = "The simulated autoscaler changes today's nodes even without this change."
-_BEHIND_HARM: Final = frozenset({"released-since-peak", "sidecars", "no-autoscaler", "assumed-load", "boot-time"})
+_BEHIND_HARM: Final = frozenset(
+    {"released-since-peak", "sidecars", "no-autoscaler", "assumed-load", "boot-time", "measured"}
+)
 """These notes say why pods find no room or are too few, so an answer about harm shows them too."""
 _MOST: Final = 4
 _WIDE_RANGE: Final = 0.2
