@@ -80,7 +80,7 @@ def measure_node_starts(
             fields["initialization"] = duration(shared)
     own_pools = (each for each in objects if each["kind"] == "NodePool")
     # A stowplan.io NodePool may state the times itself.
-    stated = next(filter(None, (dig(each, "spec", "provider") for each in own_pools)), {})
+    stated: Object = next(filter(None, (dig(each, "spec", "provider") for each in own_pools)), {})
     return dict(merged(fields, stated))
 
 

@@ -138,8 +138,9 @@ def _choose_timers(removals: Sequence[_Removal], usual: _Timers, slack: float) -
 
     def lateness(wait: float, pause: float) -> Floats:
         """Return by how many seconds each node went later than these timers allow, or, if negative, sooner."""
-        late = np.minimum(least - wait, least_calm - pause).clip(min=0)
-        return late + np.minimum(most - wait, most_calm - pause).clip(max=0)
+        late: Floats = np.minimum(least - wait, least_calm - pause).clip(min=0)
+        early: Floats = np.minimum(most - wait, most_calm - pause).clip(max=0)
+        return late + early
 
     def count_gained(wait: float, pause: float, without: tuple[float, float]) -> int:
         return int(((abs(lateness(wait, pause)) <= slack) & (abs(lateness(*without)) > slack)).sum())

@@ -35,7 +35,7 @@ def with_recorded_figures(found: Finding, loaded: LoadedSimulation, incidents: S
     figures = [key for key in (*_TIMES, *_COUNTS) if not isinstance(found.evidence.get(key, ""), str)]
     if not figures:
         return found
-    return restated(replace(found, simulated=tuple(figures)), found.evidence | recorded, recorded=recorded)
+    return restated(replace(found, simulated=tuple(figures)), {**found.evidence, **recorded}, recorded=recorded)
 
 
 def slow_starts_of(recording: RecordingSpec | None) -> tuple[SlowStart, ...]:
