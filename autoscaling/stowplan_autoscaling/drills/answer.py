@@ -13,7 +13,7 @@ from stowplan_autoscaling.ecosystem.real_names import RealNames
 from stowplan_autoscaling.judge.amounts import counted
 from stowplan_autoscaling.judge.verdicts.fault_rules import SEVERITY
 from stowplan_autoscaling.kernel import SECOND
-from stowplan_autoscaling.results.report import FindingAction
+from stowplan_autoscaling.results.report import FindingAction, WorkloadHarm
 from stowplan_autoscaling.results.review import StaticFinding
 from stowplan_autoscaling.results.usual_peak import day_and_time
 from stowplan_autoscaling.spec.option_terms import WRITTEN_NAME
@@ -37,7 +37,7 @@ from .cards import harm_cards, small_findings
 from .headline import headline
 from .next_step import Asked, next_step
 from .result import DrillReport, DrillResult
-from .wording import short_target, times
+from .wording import losing_time, short_target, times
 
 _TONES: Final[Mapping[str, Tone]] = {
     "passed": "good",
@@ -134,8 +134,11 @@ def _table(title: str, report: DrillReport) -> Table:
         columns[0] = Column(kind.capitalize(), "name")
         rows = [[Cell(short_target(drill)), _status(drill)] for drill in drills]
     waiting = "Pods that wait for a new node" if _is_narrow(rows) else "Pods without a node"
+    losing = [_worst_loss(drill) for drill in drills]
     figures = {
         Column("Downtime", "figure"): [_downtime(drill) for drill in drills],
+        Column("Load not served", "figure"): [_unserved_share(harm) for harm in losing],
+        Column("For", "figure"): [losing_time(harm) if harm else "" for harm in losing],
         Column("Back to normal", "figure"): [_time_to_normal(drill) for drill in drills],
         Column(waiting, "figure"): [f"{drill.waiting_pods:,}" if drill.waiting_pods else "" for drill in drills],
     }
@@ -161,6 +164,19 @@ def _downtime(drill: DrillResult) -> str:
     if longest := max((harm.down_seconds for harm in drill.harms), default=0.0):
         return seconds(longest)
     return "none" if drill.timeline and drill.kind != "traffic" else ""
+
+
+def _worst_loss(drill: DrillResult) -> WorkloadHarm | None:
+    """Return the workload that loses most in a traffic drill. One that passed has only the harm beyond its headroom."""
+    if drill.kind != "traffic" or drill.status == "passed":
+        return None
+    harms = (harm for harm in drill.harms if harm.lost_load)
+    return max(harms, key=lambda harm: (harm.is_losing, harm.lost_seconds), default=None)
+
+
+def _unserved_share(harm: WorkloadHarm | None) -> str:
+    lost = harm and harm.lost_load
+    return f"{lost.share:.0%} ({lost.peak_share:.0%} at the peak)" if lost else ""
 
 
 def _time_to_normal(drill: DrillResult) -> str:

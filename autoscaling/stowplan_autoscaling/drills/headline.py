@@ -16,7 +16,7 @@ from stowplan_autoscaling.text.clauses import sentence
 from stowplan_autoscaling.text.durations import seconds
 
 from .result import DRAIN, DrillReport, DrillResult, worsened
-from .wording import short_names, short_target, times
+from .wording import lost_load, short_names, short_target, times
 
 _FAULTS: Final = {
     "zone": "if zone {} is lost",
@@ -165,4 +165,6 @@ def _lack(harm: WorkloadHarm) -> str:
         return f"not get back {counted(harm.missing, 'replica')}"
     if harm.down_seconds and not harm.is_losing:
         return f"be down for {seconds(harm.down_seconds)}"
+    if harm.lost_load is not None:
+        return f"not serve {lost_load(harm)}"
     return "drop some of its load" if harm.lost_seconds else ""

@@ -6,6 +6,7 @@ from copy import deepcopy
 import pytest
 
 from stowplan_autoscaling.drills import Rehearsal, Settings
+from stowplan_autoscaling.drills.answer import answer_of
 from stowplan_autoscaling.drills.fixes import fixes_of, with_equal_risks
 from stowplan_autoscaling.drills.headline import headline
 from stowplan_autoscaling.drills.judging import judged
@@ -17,6 +18,7 @@ from stowplan_autoscaling.loading.load import load_simulation
 from stowplan_autoscaling.results.findings import finding
 from stowplan_autoscaling.results.findings.edits import remedies
 from stowplan_autoscaling.results.report import Recovery, WorkloadHarm
+from stowplan_autoscaling.text.markdown import markdown
 from support.admitted_pods import Teams, spread
 from support.drill_clusters import ZONE, Cluster
 from support.eks_dump import autoscaler, stored, workload
@@ -217,6 +219,18 @@ def test_the_headroom_ends_at_the_first_ceiling(rehearse, cluster, spec, pods, c
     (drill,) = rehearse(cluster, "traffic", spec, tries_fixes=False).drills
     assert (drill.status, causes(drill)) == ("passed", [("drill-load-lost", cause)])
     assert 0.9 <= drill.headroom / (pods * 0.5 / 1.4) <= 1.01
+
+
+def test_a_traffic_drill_says_how_much_load_is_lost_and_for_how_long(rehearse):
+    """Ten pods of half a core serve 5 of 7 cores. The ramp passes that limit after 6.4 of its 10 minutes."""
+    report = rehearse(busy(most=10), "traffic", {}, factor=5, tries_fixes=False)
+    lost = report.drills[0].harms[0].lost_load
+    assert lost.peak_share == pytest.approx(2 / 7, abs=0.01)
+    assert 0.2 < lost.share < lost.peak_share
+    assert lost.seconds == pytest.approx(report.drills[0].timeline[-1].seconds - 386, abs=30)
+    text = markdown(answer_of(report))
+    assert f"would not serve {lost.share:.0%} of its load for at least " in text
+    assert f"{lost.share:.0%} (29% at the peak)" in text.replace("\\", "")
 
 
 def test_load_that_is_lost_until_an_eviction_asks_for_more_replicas(rehearse):

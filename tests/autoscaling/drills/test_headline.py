@@ -6,7 +6,7 @@ from msgspec.structs import replace
 from stowplan_autoscaling.drills.answer import rows_of
 from stowplan_autoscaling.drills.headline import headline
 from stowplan_autoscaling.drills.result import DrillReport, DrillResult, before_of
-from stowplan_autoscaling.results.report import Finding, WorkloadHarm
+from stowplan_autoscaling.results.report import Finding, LostLoad, WorkloadHarm
 
 
 def harm(name, **damage):
@@ -30,6 +30,10 @@ def headline_of(*drills, baseline=()):
         ({"is_down": True, "missing": 3}, "stay down"),
         ({"missing": 2}, "not get back 2 replicas"),
         ({"is_losing": True, "lost_seconds": 90.0}, "drop some of its load"),
+        (
+            {"is_losing": True, "lost_seconds": 54.0, "lost_load": LostLoad(seconds=240.0, share=0.23, peak_share=0.4)},
+            "not serve 23% of its load for at least 4 min",
+        ),
     ],
 )
 def test_a_failure_names_the_workload_that_suffers_most(damage, said):
