@@ -134,12 +134,13 @@ def test_the_answer_about_a_cluster_says_what_holds_each_pool(tmp_path, cluster,
     assert words in plan(tmp_path, cluster, "--no-replay", "--details")
 
 
-def test_unknown_memory_blocks_only_a_change_that_still_scales_on_it(tmp_path):
+@pytest.mark.parametrize(("used", "blocked"), [("100Mi", []), ("700Mi", ["higher-min"])])
+def test_unknown_memory_blocks_only_a_change_under_which_it_can_act(tmp_path, used, blocked):
     cluster = Cluster().deployment("web", 3).hpa("web", 3, "300m", 10)
     (hpa,) = cluster.of("HorizontalPodAutoscaler")
     (cpu,) = hpa["spec"]["metrics"]
     hpa["spec"]["metrics"].append({**cpu, "resource": {**cpu["resource"], "name": "memory"}})
-    reading = {"name": "memory", "current": {"averageValue": "100Mi"}}
+    reading = {"name": "memory", "current": {"averageValue": used}}
     hpa["status"]["currentMetrics"].append({"type": "Resource", "resource": reading})
     gap = {"code": "memory-assumed-flat", "reason": "flat", "bearsOn": "Replicas", "workloads": ["Deployment shop/web"]}
     target = {"kind": "HorizontalPodAutoscaler", "namespace": "shop", "name": "web"}
@@ -148,4 +149,4 @@ def test_unknown_memory_blocks_only_a_change_that_still_scales_on_it(tmp_path):
     source = cluster.write(tmp_path, seeds=1, recording={"gaps": [gap]}, candidates=[{"name": "today"}, *changes])
     invoke("compare", "-f", source, "-j1", "--no-report", "--results", tmp_path / "out")
     gaps = json.loads((tmp_path / "out/comparison.json").read_text())["coverage"]["gaps"]
-    assert [found["candidates"] for found in gaps if found["code"] == gap["code"]] == [["higher-min"]]
+    assert [found["candidates"] for found in gaps if found["code"] == gap["code"]] == [blocked]

@@ -23,7 +23,8 @@ from stowplan_autoscaling.spec.measures import BACKLOG, LOSS_RISKS, MESSAGE_WAIT
 from stowplan_autoscaling.spec.recording import Gap
 from stowplan_autoscaling.text.durations import seconds
 
-from .misfits import is_evicted_more
+from .idle_metrics import IdleMetrics
+from .misfits import Runs, is_evicted_more
 from .unplaced import unplaced_gaps
 
 if TYPE_CHECKING:
@@ -59,7 +60,7 @@ class UnknownEffects:
             members = [self._members.get(workload) for gap in unplaced for workload in gap.workloads]
             self._of_pending[name] = [f"{family}.{member}" for family in _OF_PENDING for member in members if member]
             workloads = {workload for gap in self.gaps[name] for workload in gap.workloads}
-            if workloads := workloads.union(self._replayed(without_unused_headroom(change, plan.first))):
+            if workloads := workloads.union(self._replayed(name, without_unused_headroom(change, plan.first))):
                 self.workloads[name] = workloads
             if uneven := list(self._uneven_pods(name, change)):
                 # No saving is shown, and harm stands.
@@ -117,14 +118,24 @@ class UnknownEffects:
         families = (FOOTPRINT, *LOSS_RISKS, *_OF_WORST)
         return {*self._of_cluster, *(f"{family}.{member}" for family in families for member in members)}
 
-    def _replayed(self, change: Changes) -> Iterator[str]:
+    def _replayed(self, candidate: str, change: Changes) -> Iterator[str]:
         # A run leaves out the autoscaler of a workload whose pods it cannot place.
         if unplaceable := {name for gap in self._plan.first.scheduler_gaps for name in gap.workloads}:
             scalers = (manifest for manifest in self._plan.first.written if manifest.kind in OWN_READERS)
             yield from unplaceable.intersection(change.workloads, map(target_of, scalers))
         for gap in self._plan.first.gaps:
             if gap.code == "effect-replayed":
-                yield from (name for name in gap.workloads if applies(gap, {name: change.affected.get(name, ())}))
+                changed = (name for name in gap.workloads if applies(gap, {name: change.affected.get(name, ())}))
+                idle = IdleMetrics(self._plan, candidate, change, *self._footprints(candidate))
+                yield from (name for name in changed if not idle.excuses(gap.code, name))
+
+    def _footprints(self, candidate: str) -> tuple[Runs, Runs]:
+        """Return the workloads of the baseline's runs and of a candidate's, in the order of the seeds."""
+        before, after = (
+            [self._found[cell].footprints for cell in sorted(self._found) if cell.candidate == side]
+            for side in (self._plan.baseline, candidate)
+        )
+        return before, after
 
     def _unproven(self, candidate: str, change: Changes) -> Iterator[Gap]:
         """Yield a gap for each changed worker whose wait moves, although only its least speed is known."""
@@ -165,10 +176,7 @@ class UnknownEffects:
 
     def _uneven_pods(self, candidate: str, change: Changes) -> Iterator[Gap]:
         """Yield a gap for each workload whose pods differ, and of which the change makes new ones."""
-        before, after = (
-            [run.footprints for cell, run in self._found.items() if cell.candidate == side]
-            for side in (self._plan.baseline, candidate)
-        )
+        before, after = self._footprints(candidate)
         runs = [run for cell, run in self._found.items() if cell.candidate == candidate]
         has_room = bool(runs) and not any(run.lacked_room or run.values.get("evictions") for run in runs)
         for found in self._plan.loaded[candidate].gaps:
