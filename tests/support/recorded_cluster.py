@@ -5,6 +5,7 @@ Times are seconds since START. Pods of a workload share its load evenly while th
 
 import json
 import math
+import re
 from typing import NamedTuple
 
 import numpy as np
@@ -41,6 +42,12 @@ def hpa(name, target=70, metrics=None, **spec):
 
 def container(name="app", cpu="500m", **more):
     return {"name": name, "image": name, "resources": {"requests": {"cpu": cpu, "memory": "256Mi"}}, **more}
+
+
+def without_honor_labels(line):
+    if not line.startswith("kube_"):
+        return line
+    return re.sub(r"\b(namespace|pod|container|node)=", r"exported_\1=", line).replace("{", '{pod="ksm",node="a",')
 
 
 class RecordedCluster:

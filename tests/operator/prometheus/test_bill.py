@@ -12,7 +12,7 @@ import pytest
 from stowplan_autoscaling.inputs.gpus import cards_of
 from support.commands import invoke
 from support.prometheus import PROMETHEUS, VICTORIA, serving
-from support.recorded_cluster import NAMESPACE, Life, RecordedCluster, container
+from support.recorded_cluster import NAMESPACE, Life, RecordedCluster, container, without_honor_labels
 
 LENGTH = 3600
 HALF = 1790
@@ -63,12 +63,6 @@ def shop():
         cluster.pod(f"{name}-a", owner, None, life, (cluster.times - life.created) / 10, 2**20, {"app": 1})
         record_pod(cluster, f"{name}-a", life, 1 + number / 2, team and {"team": team})
     return cluster
-
-
-def without_honor_labels(line):
-    if not line.startswith("kube_"):
-        return line
-    return re.sub(r"\b(namespace|pod|container|node)=", r"exported_\1=", line).replace("{", '{pod="ksm",node="a",')
 
 
 TEAMS = {

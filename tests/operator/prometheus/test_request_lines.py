@@ -24,7 +24,7 @@ TRIGGERS = {
     "kafka": {"topic": QUEUE, "consumerGroup": QUEUE},
     "aws-sqs-queue": {"queueURL": QUEUE},
 }
-OF_BILL = {Signal.HELD, Signal.POD_LABELS}
+OF_BILL = {Signal.HELD, Signal.POD_LABELS, Signal.RESERVED, Signal.ONE_OFF_SIZES, Signal.ONE_OFF_CPU}
 SCALERS = [scaled_object("web", {"type": kind, "metadata": metadata}) for kind, metadata in TRIGGERS.items()]
 
 

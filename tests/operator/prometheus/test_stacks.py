@@ -227,6 +227,7 @@ def test_the_allow_list_of_the_manual_has_exactly_the_series_that_are_read():
     groups += (_LookbackQueries({"marker": "x"}).evidence(300, 3600), {1: queries.none_ready()})
     groups += (queries.optional_series(60), {1: queries.held(60, 300, 3600), 2: queries.pod_labels(3600)})
     groups += ({1: queries.node_last_needed(3600, 30, "a")},)
+    groups += ({1: queries.reserved(60), 2: queries.requests_of("a")},)
     read = {name for group in groups for query in group.values() for name in re.findall(r"(\w+)\{", query)}
     page = (Path(__file__).parents[3] / "docs/snapshot.md").read_text().partition("## The allow-list")[2]
     listed = {name for line in re.findall(r"^ {4}([\w|]+)$", page, re.MULTILINE) for name in line.split("|")}

@@ -16,6 +16,8 @@ from stowplan_autoscaling.inputs.keys import Key
 
 from .pod_traits import TRAIT_FACTS, PodTraits, recorded_facts, traits_of
 
+RESERVED_FACTS: Final = ("init", "overhead")
+"""A pod's largest init container and its overhead take room beside what its containers request."""
 _EARLIEST: Final = frozenset({"appeared", "created", "scheduled", "first", "cpu_first"})
 _RESOLUTION: Final = 30
 """The queries find the first and the last sample of a series to within this many seconds."""
@@ -32,7 +34,7 @@ class PodRun:
     `owner` has an empty kind for a pod without one. `resources` has amounts by container, by requests or limits, and by
     resource as kube-state-metrics spells it. `cpu` is its mean in cores and `memory` its peak in bytes.
     `containers` also names those without resources, if the history has them. `growth` has Unix times, each with the
-    most memory that the pod had used until then.
+    most memory that the pod had used until then. `reserved` has amounts by each of RESERVED_FACTS that is recorded.
     """
 
     pod: Key
@@ -48,6 +50,8 @@ class PodRun:
     traits: PodTraits = field(default_factory=PodTraits)
     containers: frozenset[str] = frozenset()
     growth: tuple[tuple[float, float], ...] = ()
+    uid: str = ""
+    reserved: Mapping[str, Mapping[str, float]] = field(default_factory=dict)
 
     @property
     def requests(self) -> dict[str, float]:
@@ -144,6 +148,7 @@ def _runs(
     for uid in sorted(births):
         facts: dict[str, float] = {}
         resources: dict[str, dict[str, dict[str, float]]] = {}
+        reserved: dict[str, dict[str, float]] = {}
         traits: dict[str, list[Series]] = defaultdict(list)
         containers = set()
         # cAdvisor's node may be that of an earlier pod with this name.
@@ -153,6 +158,8 @@ def _runs(
             if fact in {"requests", "limits"}:
                 part = resources.setdefault(series.label("container"), {}).setdefault(fact, {})
                 part[series.label("resource")] = max(values)
+            elif fact in RESERVED_FACTS:
+                reserved.setdefault(fact, {})[series.label("resource")] = max(values)
             elif fact == "container":
                 containers.add(series.label("container"))
             elif fact in TRAIT_FACTS:
@@ -195,4 +202,6 @@ def _runs(
             memory=facts.get("memory", 0.0),
             traits=traits_of(traits, recorded),
             containers=frozenset(containers),
+            uid=uid,
+            reserved=reserved,
         )

@@ -26,8 +26,8 @@ from stowplan_autoscaling.results.ledger import Entry, Ledger
 from stowplan_autoscaling.results.levels import rounded
 from stowplan_autoscaling.runs.measures.footprints import price_share, with_unallocated
 
-from .holders import Holder, Labels, Window, as_amounts, recorded_holders
-from .snapshot_facts import SnapshotFacts, stated_amounts
+from .holders import Holder, Window, as_amounts, recorded_holders
+from .snapshot_facts import LabelSet, SnapshotFacts, stated_amounts
 
 if TYPE_CHECKING:
     from stowplan_autoscaling.loading.load import LoadedSimulation
@@ -56,7 +56,7 @@ class _Account:
     """Its share of a node's price in each part of the window, by that node and by whether it is guessed."""
 
 
-_Accounts = dict[tuple[Key, tuple[tuple[Labels, float], ...]], _Account]
+_Accounts = dict[tuple[Key, tuple[tuple[LabelSet, float], ...]], _Account]
 
 
 def ledger_of(
@@ -174,7 +174,7 @@ def _monthly_prices(accounts: _Accounts, nodes: Mapping[str, _Node], bill: float
     return {name: price * factor for name, price in prices.items()}
 
 
-def _entry(workload: str, account: _Account, costs: Floats, labels: Labels, part: float) -> Entry:
+def _entry(workload: str, account: _Account, costs: Floats, labels: LabelSet, part: float) -> Entry:
     """Return a part of an account. `costs` has its monthly rates on recorded nodes and on guessed ones."""
     requested, used, held = ((amounts * part).tolist() for amounts in (account.requested, account.used, account.held))
     on_record, guessed = (costs.mean(axis=1) * part).tolist()
@@ -190,7 +190,7 @@ def _entry(workload: str, account: _Account, costs: Floats, labels: Labels, part
         memory_held=held[MEMORY],
         gpus_requested=held[GPUS],
     )
-    return Entry(share=share, pods=held[PODS], labels=dict(labels))
+    return Entry(share=share, pods=held[PODS], labels=dict(labels.recorded), exact_labels=dict(labels.exact))
 
 
 def _fullness(accounts: _Accounts, nodes: Mapping[str, _Node], *, has_usage: bool) -> dict[str, float]:

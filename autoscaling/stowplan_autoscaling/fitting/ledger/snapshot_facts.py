@@ -4,17 +4,17 @@ from __future__ import annotations
 
 from collections import Counter, defaultdict
 from collections.abc import Collection, Iterator, Mapping, Sequence
-from typing import TYPE_CHECKING
+from typing import TYPE_CHECKING, NamedTuple
 
 import numpy as np
 
 from stowplan_autoscaling.fitting.history import Floats, History, Signal
 from stowplan_autoscaling.fitting.snapshot import Object, Owners, amount_of, controller_key, created_at, key_of
 from stowplan_autoscaling.inputs.keys import REPLICATED, Key
-from stowplan_autoscaling.inputs.spelled import spelled_label
+from stowplan_autoscaling.inputs.spelled import spelled_label, strip_conflict
 from stowplan_autoscaling.judge.pricing.placement import GPUS, PODS, Placement
 from stowplan_autoscaling.loading.dumps.stand_ins import stateful_set_of
-from stowplan_autoscaling.loading.owners import at, long_running, template_in
+from stowplan_autoscaling.loading.owners import at, entries, long_running, template_in
 from stowplan_autoscaling.loading.workloads.pool_use import pod_of
 from stowplan_autoscaling.results.allocation import COST_POINTS
 from stowplan_scheduler.quantity import NANOS
@@ -26,13 +26,24 @@ if TYPE_CHECKING:
     from stowplan_autoscaling.loading.load import LoadedSimulation
 
 
+class LabelSet(NamedTuple):
+    """The labels of some pods, as the history spells them and as the snapshot has them."""
+
+    recorded: Labels
+    exact: Labels
+
+
 def stated_amounts(resources: Mapping[str, object]) -> Floats:
     """Return the cores, bytes, GPUs and pods among the quantities of an object."""
     return as_amounts({resource: amount_of(quantity) for resource, quantity in resources.items()})
 
 
+def _requests_of(container: Object) -> Floats:
+    return stated_amounts(at(container, "resources", "limits") | at(container, "resources", "requests"))
+
+
 def _labels_of(value: Object) -> dict[str, str]:
-    return {spelled_label(key): str(text) for key, text in at(value, "metadata", "labels").items()}
+    return {key: str(text) for key, text in at(value, "metadata", "labels").items()}
 
 
 class SnapshotFacts:
@@ -52,7 +63,7 @@ class SnapshotFacts:
         for pod in loaded.of("Pod"):
             if at(pod.value, "spec").get("nodeName"):
                 self._placed[controller_key(pod.value) or Key("", pod.namespace, "")].append(pod.value)
-        self._sizes: dict[Key, tuple[Floats, Floats]] = {}
+        self._sizes: dict[tuple[Key, frozenset[str]], tuple[Floats, Floats]] = {}
 
     def workload(self, holder: Holder) -> Key:
         """Return the row of a holder. A namespace's pods without a workload count as one, as in a run."""
@@ -64,7 +75,7 @@ class SnapshotFacts:
         candidates = (top, stateful_set_of(holder.pod))
         return next((key for key in candidates if str(key) in self._placement.workloads), others)
 
-    def labels(self, holder: Holder) -> tuple[tuple[Labels, float], ...]:
+    def labels(self, holder: Holder) -> tuple[tuple[LabelSet, float], ...]:
         """Return each set of labels that a holder's pods had, with its share of their time.
 
         Recorded labels come first, then those of the pod, its owners and its namespace. No other pod speaks for one.
@@ -74,28 +85,32 @@ class SnapshotFacts:
         # A ReplicaSet keeps the template of its time.
         nearest = pod or owner or top
         template = template_in(nearest) if nearest else {}
-        inherited = self._labels_of_namespace(holder) | _labels_of(top) | _labels_of(owner) | _labels_of(template)
+        namespace = Key("Namespace", "", holder.owner.namespace)
+        inherited = _labels_of(self._objects.get(namespace, {})) | _labels_of(top)
+        inherited |= _labels_of(owner) | _labels_of(template)
         present = {} if holder.pod else self._labels_of_present_pods(holder)
-        times: dict[Labels, float] = defaultdict(float)
+        times: dict[LabelSet, float] = defaultdict(float)
         for recorded, samples in (holder.labels or {(): 1.0}).items():
             for others, pods in (present or {(): 1.0}).items():
-                times[tuple(sorted((inherited | dict(others) | dict(recorded)).items()))] += samples * pods
+                exact = inherited | dict(others)
+                spelled = self._usual_labels(namespace, {*exact, *dict(recorded)}) | dict(recorded)
+                times[LabelSet(tuple(sorted(spelled.items())), tuple(sorted(exact.items())))] += samples * pods
         total = sum(times.values())
         return tuple((labels, time / total) for labels, time in times.items())
 
-    def _labels_of_namespace(self, holder: Holder) -> dict[str, str]:
-        """Return the labels that the namespace has in the snapshot, over those that it had for most of the history."""
-        key = Key("Namespace", "", holder.owner.namespace)
-        samples = self.recorded_labels.get(key, {})
+    def _usual_labels(self, namespace: Key, known: Collection[str]) -> dict[str, str]:
+        """Return the labels that a namespace had for most of the history, except those spelled like a `known` key."""
+        samples = self.recorded_labels.get(namespace, {})
         usual = max(samples, key=samples.__getitem__, default=())
-        return dict(usual) | _labels_of(self._objects.get(key, {}))
+        taken = {strip_conflict(spelled_label(key)) for key in known}
+        return {name: text for name, text in usual if strip_conflict(name) not in taken}
 
     def _labels_of_present_pods(self, holder: Holder) -> dict[Labels, float]:
         """Return the mean number of a controller's pods by their unrecorded labels. Those that are gone have none."""
         recorded = {key for labels in holder.labels for key, _ in labels}
         pods: dict[Labels, float] = defaultdict(float)
         for pod in self._placed.get(holder.owner, ()):
-            labels = tuple((key, text) for key, text in _labels_of(pod).items() if key not in recorded)
+            labels = tuple((key, text) for key, text in _labels_of(pod).items() if spelled_label(key) not in recorded)
             pods[labels] += self._life(pod).mean()
         pods[()] += max(sum(held[PODS].mean() for held in holder.held.values()) - sum(pods.values()), 0.0)
         return {labels: round(count, 6) for labels, count in pods.items() if round(count, 6)}
@@ -122,20 +137,19 @@ class SnapshotFacts:
             yield Holder(Key.parse(name), None, requested, np.zeros(4), {UNKNOWN_NODE: held})
 
     def with_unseen_requests(self, holder: Holder) -> Holder:
-        """Add the requests that no series shows: those of an init container or of the pod itself, and its overhead."""
+        """Add the requests that no series shows, such as those of the pod itself, or an overhead that is not kept."""
         model = self._model(holder)
         if model is None:
             return holder
-        size, of_containers = self._size(model)
-        is_unseen = size > 1.001 * of_containers if self._has_requests else np.full(4, fill_value=True)
+        size, shown = self._size(model, holder.reserved_facts)
+        is_unseen = size > 1.001 * shown if self._has_requests else np.full(4, fill_value=True)
         is_unseen[GPUS] = not any(held[GPUS].any() for held in holder.held.values())
-        least = size * is_unseen
-        held = {node: np.maximum(amounts, np.outer(least, amounts[PODS])) for node, amounts in holder.held.items()}
-        return holder._replace(requested=np.maximum(holder.requested, least * holder.requested[PODS]), held=held)
+        return holder.reserve((size * is_unseen)[:, None])
 
     def _model(self, holder: Holder) -> Object | None:
         """Return the pod itself, else another of its controller, else an owner with a template."""
-        if holder.pod in self._objects:
+        # A later pod of the same name may have another size.
+        if holder.pod in self._objects and created_at(self._objects[holder.pod]) <= holder.ended:
             return self._objects[holder.pod]
         if holder.owner.name and holder.owner in self._placed:
             return self._placed[holder.owner][0]
@@ -150,15 +164,17 @@ class SnapshotFacts:
         allowed = placement.nodes_for(workload) if workload in placement.workloads else placement.nodes
         return Counter(node for node in allowed if bool(placement.allocatable[node][GPUS]) == has_gpus)
 
-    def _size(self, value: Object) -> tuple[Floats, Floats]:
-        """Return what the scheduler reserves for a pod of an object, and the part that its containers request."""
-        key = key_of(value)
+    def _size(self, value: Object, facts: frozenset[str] = frozenset()) -> tuple[Floats, Floats]:
+        """Return what the scheduler reserves for a pod of an object, and the part that a history with `facts` shows."""
+        key = key_of(value), facts
         if key not in self._sizes:
             spec = at(template_in(value), "spec")
             requests = pod_requests(pod_of({}, spec), use_status=False, pod_level=True)
             size = as_amounts({resource: amount / NANOS for resource, amount in requests.items()} | {"pods": 1.0})
-            stated = (
-                at(each, "resources", "limits") | at(each, "resources", "requests") for each in long_running(spec)
-            )
-            self._sizes[key] = size, sum(map(stated_amounts, stated), np.zeros(4))
+            shown = sum(map(_requests_of, long_running(spec)), np.zeros(4))
+            if "init" in facts:
+                shown = np.max([shown, *map(_requests_of, entries(spec, "initContainers"))], axis=0)
+            if "overhead" in facts:
+                shown += stated_amounts(at(spec, "overhead"))
+            self._sizes[key] = size, shown
         return self._sizes[key]
