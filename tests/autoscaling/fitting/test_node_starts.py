@@ -85,6 +85,8 @@ def times_of(spec, pool):
         pytest.param([124, 604], 120, id="one outlier"),
         pytest.param([124, 124, 124, 604, 604, 604], 120, id="stock-outs half of the time"),
         pytest.param([484, 10, 484, 484], 480, id="a latecomer"),
+        pytest.param([31, 31], 22, id="two that are about as long as the default"),
+        pytest.param([44, 44, 44], 40, id="three that are a little longer"),
         pytest.param([10, 12, 9], 22, id="only latecomers"),
     ],
 )

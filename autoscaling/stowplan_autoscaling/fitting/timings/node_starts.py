@@ -155,8 +155,10 @@ def _measure_pool(nodes: Sequence[NewNode], scale_ups: Sequence[NewNode], lead: 
     """Return the times that the nodes of a pool took. Each launch began `lead` seconds after a pod needed it."""
     found: dict[Timing, list[float]] = {}
     boots = [wait - lead for wait in _choose_usual([node.joined - node.wanted for node in scale_ups])]
-    # These waits can be too short, so they never show a boot that is faster than the default.
-    if boots and median(boots) > DEFAULT_TIMES["NodeBoot"] / SECOND:
+    default = DEFAULT_TIMES["NodeBoot"] / SECOND
+    # These waits can be too short, so they never show a boot that is faster than the default. Each also includes an
+    # unknown part of the autoscaler's scan interval, so one or two show only a boot that is clearly slower.
+    if boots and median(boots) > default and (len(boots) >= _ENOUGH_SCALE_UPS or _is_slower(median(boots), default)):
         found["NodeBoot"] = boots
     # Ready has only its last change. A node that flapped was Ready by the time that it took a pod.
     readies = [min(node.ready, node.first_used) - node.joined for node in nodes if node.ready < math.inf]
