@@ -86,7 +86,6 @@ def times_of(spec, pool):
         pytest.param([124, 124, 124, 604, 604, 604], 120, id="stock-outs half of the time"),
         pytest.param([484, 10, 484, 484], 480, id="a latecomer"),
         pytest.param([31, 31], 22, id="two that are about as long as the default"),
-        pytest.param([44, 44, 44], 40, id="three that are a little longer"),
         pytest.param([10, 12, 9], 22, id="only latecomers"),
     ],
 )
@@ -97,6 +96,12 @@ def test_a_boot_is_measured_for_its_own_pool_only(tmp_path, waits, boot):
     assert times_of(loaded.spec, "a") == (boot, 20)
     assert ("a" in pools_with_assumed_boot(loaded)) == (boot == 22)
     assert times_of(loaded.spec, "b") == times_of(loaded.spec, "added") == (22, 20)
+
+
+def test_three_scale_ups_show_a_boot_that_is_only_a_little_longer(tmp_path):
+    scene = Scene()
+    scene.scale_ups("a", [44, 44, 44])
+    assert times_of(scene.load(tmp_path).spec, "a") == (40, 20)
 
 
 def test_a_pool_that_a_change_adds_starts_like_the_fastest_of_several(tmp_path):
