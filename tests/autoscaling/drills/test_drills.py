@@ -5,6 +5,7 @@ from copy import deepcopy
 
 import pytest
 
+from autoscaling.cosim.scenes import deployment
 from stowplan_autoscaling.drills import Rehearsal, Settings
 from stowplan_autoscaling.drills.answer import answer_of
 from stowplan_autoscaling.drills.fixes import fixes_of, with_equal_risks
@@ -22,6 +23,8 @@ from stowplan_autoscaling.text.markdown import markdown
 from support.admitted_pods import Teams, spread
 from support.drill_clusters import ZONE, Cluster
 from support.eks_dump import autoscaler, stored, workload
+from support.keda_scenes import keda, queued
+from support.simulations import write
 
 pytestmark = pytest.mark.slow
 
@@ -231,6 +234,17 @@ def test_a_traffic_drill_says_how_much_load_is_lost_and_for_how_long(rehearse):
     text = markdown(answer_of(report))
     assert f"would not serve {lost.share:.0%} of its load for at least " in text
     assert f"{lost.share:.0%} (29% at the peak)" in text.replace("\\", "")
+
+
+def test_keda_scales_a_worker_whose_trigger_has_no_source(tmp_path):
+    """Two pods serve 2 of 5 messages a second, and one pod would serve 1."""
+    trigger = {"type": "redis", "metadata": {"listName": "work"}}
+    scaled = keda("ScaledObject", trigger, minReplicaCount=1, maxReplicaCount=2)
+    document = queued(deployment(), scaled, rate={"constant": {"value": 0.5}})
+    document["spec"]["metrics"]["sources"] = []
+    runs = Runs(source=write(tmp_path, document), results=str(tmp_path / "out"))
+    (drill,) = Rehearsal(runs, Settings(kinds=["traffic"], factor=10, tries_fixes=False)).run().drills
+    assert causes(drill) == [("drill-load-lost", "max-replicas")]
 
 
 def test_load_that_is_lost_until_an_eviction_asks_for_more_replicas(rehearse):

@@ -18,10 +18,8 @@ from .autoscalers import external_triggers
 def connect_queues(spec: SimulationSpec, objects: Sequence[Manifest], warnings: list[str]) -> SimulationSpec:
     """Return the spec with `worker.metrics` for each workload that has one queue, one trigger and no stated metric.
 
-    A recorded cluster is left alone, since its history says which queue a trigger reads.
+    A worker that is fitted to a history states its metrics, and so is left alone.
     """
-    if spec.recording is not None:
-        return spec
     demand = list(spec.demand)
     sources = [source for source in spec.metrics.sources if source.type == "External"]
     for scaler in (manifest for manifest in objects if manifest.kind in {"ScaledObject", "ScaledJob"}):
