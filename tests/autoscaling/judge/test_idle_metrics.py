@@ -8,7 +8,7 @@ from autoscaling.cosim.scenes import deployment, scene
 from stowplan_autoscaling.judge.confidence.idle_metrics import IdleMetrics
 from stowplan_autoscaling.loading.load import load_simulation
 from stowplan_autoscaling.runs.measures.footprints import Footprint
-from support.keda_scenes import keda
+from support.keda_scenes import keda, queued
 from support.simulations import write
 
 WEB = "Deployment shop/web"
@@ -83,6 +83,16 @@ def by_value(value):
 def test_memory_is_idle_only_far_below_its_target(tmp_path, scaler, requested, ready, is_idle):
     today, changed = side(tmp_path, hpa(memory(80))), side(tmp_path, scaler, requested)
     assert is_excused("memory-assumed-flat", today, changed, ready) == is_idle
+
+
+@pytest.mark.parametrize(("target", "is_idle"), [(80, True), (25, False)])
+def test_fewer_pods_of_a_worker_do_not_fill_up(tmp_path, target, is_idle):
+    workload = deployment()
+    workload["spec"]["template"]["spec"]["containers"][0]["resources"] = {"requests": {"memory": "1000Mi"}}
+    scaler = hpa(memory(target), least=1)
+    document = queued(workload, scaler, rate={"constant": {"value": 1}}, worker={"memory": "200Mi"})
+    loaded = load_simulation(write(tmp_path, document))
+    assert is_excused("memory-assumed-flat", loaded, loaded, (1, 1, 10)) == is_idle
 
 
 def test_memory_that_acts_today_is_not_idle(tmp_path):

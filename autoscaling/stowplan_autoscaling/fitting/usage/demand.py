@@ -84,6 +84,8 @@ def usage_entries(
                 "memory-assumed-flat",
                 "the history does not show whether memory per pod of {} falls with more replicas, so the run assumes "
                 "that it does not",
+                # No history shows that of a worker.
+                remedy="check by hand that its busy pods stay below the memory target" if queues else None,
                 about=each.key,
                 bears_on="Replicas",
             )

@@ -55,6 +55,7 @@ class IdleMetrics:
         hpa = _read_hpa(scalers[0], code) if len(scalers) == 1 else None
         if hpa is None or not (runs and self._before) or loaded.spec.load_factors.get(workload, 1) > 1:
             return False
+        is_worker = any(entry.worker for entry in loaded.demand_of(workload))
         for seed in zip(self._before, runs, strict=False):
             usual, ready = (np.array(run[workload].ready if workload in run else ()) for run in seed)
             if not usual.size or usual.size != ready.size:
@@ -66,8 +67,9 @@ class IdleMetrics:
                 return False
             else:
                 shares = list(_replayed_shares(hpa, scalers[0], loaded, usual))
-            # At worst, more pods do not lower the metric, while fewer pods share the same total.
-            most_pods = np.maximum(usual, ready)
+            # At worst, more pods do not lower the metric, while fewer pods share the same total. A worker's pods
+            # do not: what they cannot take stays in the queue.
+            most_pods = ready if is_worker and code == _MEMORY else np.maximum(usual, ready)
             harmless = np.maximum(_IDLE_SHARE * ready, hpa.min_replicas or 1)
             if not all((share * most_pods <= harmless).all() for share in shares):
                 return False
