@@ -413,6 +413,9 @@ def _without_clear_change(cost: Difference | None, rebuilt: RebuiltComparison | 
         return "It costs less once pods and nodes are replaced."
     if cost is None:
         return ""
+    if (cost.backtest_error or 0.0) > LEAST_SAVING:
+        # Such an error can hide a change that matters.
+        return f"The cost may {'rise' if cost.median > 0 else 'fall'}. The replay is too far off to say by how much."
     return "The cost does not clearly change." if cost.median else "The cost stays the same."
 
 

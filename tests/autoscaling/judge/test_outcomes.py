@@ -217,7 +217,7 @@ def test_a_goal_on_an_unknown_workload_is_refused(tmp_path, metric, message):
     ("nodes", "recommended", "summary"),
     [
         (20, "x", "No harm found. Saves 730 USD a month (5.0%)"),
-        (22, "today", "No harm found. The cost does not clearly change."),
+        (22, "today", "No harm found. The cost may fall. The replay is too far off to say by how much."),
         (
             24,
             "today",
