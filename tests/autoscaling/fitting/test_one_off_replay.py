@@ -23,6 +23,7 @@ from support.recorded_cluster import NAMESPACE, START, Life, RecordedCluster, co
 
 LENGTH = 1800
 GPU = "nvidia.com/gpu"
+GROUP = "eks.amazonaws.com/nodegroup"
 
 
 class Story:
@@ -41,13 +42,13 @@ class Story:
         series = Series({"namespace": NAMESPACE, **labels}, times, np.full(len(times), float(amount)))
         self.signals.setdefault(signal, []).append(series)
 
-    def pod(self, name, node, created, began=None, ended=None, cpu=2, gpus=0, sidecar="", **owner):
+    def pod(self, name, node, created, began=None, ended=None, cpu=2, gpus=0, sidecar="", pull=0, **owner):
         def fact(fact, amount=1, **labels):
             self.record(Signal.ONE_OFF_PODS, amount, LENGTH, pod=name, uid="1", fact=fact, **owner, **labels)
 
         times = {"created": created, "appeared": max(created, 0), "vanished": ended or LENGTH}
         if node:
-            times |= {"scheduled": began, "first": max(began, 0), "last": ended, "completed": ended}
+            times |= {"scheduled": began, "first": max(began + pull, 0), "last": ended, "completed": ended}
             fact("node", node=node)
         else:
             spec = {"restartPolicy": "Never", "containers": [container("main")]}
@@ -321,3 +322,38 @@ def test_a_sibling_lends_its_pod_level_requests_unless_the_containers_had_more(t
     story.cluster.objects[-1]["spec"]["resources"] = {"requests": {"cpu": "1"}}
     *_, deleted = story.plan(tmp_path).first.timeline.pods["train"]
     assert deleted.value["spec"].get("resources") == resources
+
+
+@pytest.mark.parametrize(
+    ("wait", "other_cpu", "last_node", "selector"),
+    [
+        (90, 2, "tests-0", {GROUP: "tests"}),
+        pytest.param(0, 2, "tests-0", None, id="none waited"),
+        pytest.param(90, 1, "tests-0", None, id="they may fit nowhere else"),
+        pytest.param(90, 2, "builds-0", None, id="one ran elsewhere"),
+    ],
+)
+def test_deleted_pods_stay_in_the_pool_that_they_waited_for(tmp_path, wait, other_cpu, last_node, selector):
+    story = Story()
+    for pool in ("builds", "tests"):
+        story.cluster.node(f"{pool}-0", labels={GROUP: pool})
+        story.record(Signal.NODES, 1, node=f"{pool}-0")
+    story.pod("build-1", "builds-0", 30, 30, 90, cpu=other_cpu)
+    for number, node in enumerate(["tests-0", "tests-0", last_node], start=1):
+        story.pod(f"e2e-{number}", node, 300 * number, 300 * number + wait, 300 * number + 200)
+    _, pod = story.plan(tmp_path).first.timeline.pods["e2e"]
+    assert pod.value["spec"].get("nodeSelector") == selector
+
+
+@pytest.mark.parametrize(
+    ("pull", "joined", "expected"), [(615, 200, [(600e9, 2)]), (75, 200, []), pytest.param(615, -900, [], id="old")]
+)
+def test_a_pull_is_measured_without_a_warm_start(tmp_path, pull, joined, expected):
+    story = Story()
+    for group, start in (("windows", pull), ("linux", 0)):
+        for name in (f"{group}-1", f"{group}-2"):
+            story.cluster.node(name, created=joined)
+            story.record(Signal.NODES, 1, max(joined, 0), node=name)
+            story.pod(name, name, 240, 240, 1200, pull=start)
+    measured = story.plan(tmp_path).first.spec.recording.measured
+    assert [(each.value, each.nodes) for each in measured if each.timing == "FirstRun"] == expected

@@ -31,6 +31,7 @@ _GROWTH_STEPS: Final = (0.25, 0.5, 0.75, 0.9, 0.97)
 class PodRun:
     """A PodRun is the lifetime of one pod, in Unix seconds. `began` is when it was scheduled, or None if never.
 
+    `started` is when cAdvisor first showed one of its containers.
     `owner` has an empty kind for a pod without one. `resources` has amounts by container, by requests or limits, and by
     resource as kube-state-metrics spells it. `cpu` is its mean in cores and `memory` its peak in bytes.
     `containers` also names those without resources, if the history has them. `growth` has Unix times, each with the
@@ -52,6 +53,7 @@ class PodRun:
     growth: tuple[tuple[float, float], ...] = ()
     uid: str = ""
     reserved: Mapping[str, Mapping[str, float]] = field(default_factory=dict)
+    started: float | None = None
 
     @property
     def requests(self) -> dict[str, float]:
@@ -204,4 +206,5 @@ def _runs(
             containers=frozenset(containers),
             uid=uid,
             reserved=reserved,
+            started=first if "first" in facts else None,
         )

@@ -8,6 +8,7 @@ from statistics import median
 from typing import Any, Final
 
 from stowplan_autoscaling.fitting.history import History
+from stowplan_autoscaling.fitting.jobs.pod_runs import PodRun
 from stowplan_autoscaling.fitting.output import Output
 from stowplan_autoscaling.fitting.snapshot import Object, Owners, containers_of
 from stowplan_autoscaling.fitting.usage.startups import LONGEST
@@ -19,6 +20,7 @@ from .new_nodes import NewNode, PodStart
 _FEWEST_NODES: Final = 2
 _NOTABLE: Final = 30
 """A start that is longer by fewer seconds is within the period of probes and scrapes."""
+_NOTABLE_ALONE: Final = 120  # The first scrape of a new node may be late, and no warm start shows by how much.
 
 
 def measure_first_starts(
@@ -46,7 +48,7 @@ def measure_first_starts(
         # A pod that is bound while the first one starts waits for the same pull.
         warm = [pod.ready - pod.bound for pod in own if pod.node not in firsts or pod.bound >= firsts[pod.node].ready]
         extras = [pod.ready - pod.bound - median(warm) for pod in firsts.values()] if warm else []
-        if sum(extra >= _NOTABLE for extra in extras) < max(_FEWEST_NODES, len(extras) // 2 + 1):
+        if not _is_usual(extras, _NOTABLE):
             continue
         containers = containers_of(workloads[key]) if key in workloads else []
         image = containers[0].get("image") if containers else None
@@ -59,3 +61,21 @@ def measure_first_starts(
     images = [{"name": name, "size": str(size), "cached": True} for name, size in sizes.items()]
     # The default spread is that between unknown images.
     return {"images": images, "pullSigma": "0.1"} if images else {}, starts
+
+
+def measure_cold_runs(
+    runs: Sequence[PodRun], groups: Mapping[Key, Key], nodes: Mapping[str, NewNode], history: History, out: Output
+) -> None:
+    """Measure each group of one-off pods from the binding to its first container, which needs no warm start."""
+    new = {name for name, node in nodes.items() if node.joined > history.start}
+    waits: dict[Key, dict[str, float]] = defaultdict(dict)
+    for run in runs:
+        if run.began and run.started and run.node in new and run.pod in groups:
+            waits[groups[run.pod]].setdefault(run.node, run.started - run.began)
+    for group, by_node in sorted(waits.items()):
+        if _is_usual(seconds := list(by_node.values()), _NOTABLE_ALONE):
+            out.measure("FirstRun", median(seconds), len(seconds), group.namespace)
+
+
+def _is_usual(waits: Sequence[float], least: float) -> bool:
+    return sum(wait >= least for wait in waits) >= max(_FEWEST_NODES, len(waits) // 2 + 1)
