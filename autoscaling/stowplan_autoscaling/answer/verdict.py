@@ -263,6 +263,8 @@ def _with_cost(subject: Subject, *others: str) -> list[str]:
     """Return what the change repairs, these sentences, and the cost. That precedes them if it states an amount."""
     cost = [_effect(subject), _full_node_doubt(subject)]
     effects = [shorter_wait_sentence(subject), *others]
+    if stated_change(subject) > 0 and subject.has_moved("podsWaited") and not subject.changes_autoscalers:
+        effects.append(governed_outcome(subject))  # It is what the higher cost buys.
     sentences = [*cost, *effects] if stated_change(subject) else [*effects, *cost]
     return list(filter(None, [repair_sentence(subject), *sentences]))
 

@@ -12,9 +12,10 @@ from stowplan_autoscaling.answer.changes import change_lines
 from stowplan_autoscaling.experiment import plan_of, report_of
 from stowplan_autoscaling.inputs import InputError
 from stowplan_autoscaling.judge.verdicts.statistics import band, paired
+from stowplan_autoscaling.judge.verdicts.subject import Subject
 from stowplan_autoscaling.results.backtest import Backtest, BacktestFigure
 from stowplan_autoscaling.results.cost_choice import CostChoice
-from stowplan_autoscaling.results.report import FindingCost
+from stowplan_autoscaling.results.report import FindingCost, FixEdit
 from stowplan_autoscaling.results.review import FieldChange, ObjectChange, Review
 from stowplan_autoscaling.runs.executors.executor import Silent
 from stowplan_autoscaling.runs.executors.runner import InProcess, Runner
@@ -249,6 +250,20 @@ def test_the_verdict_is_followed_by_the_findings_that_the_change_fixes_or_leaves
         *dict.fromkeys(["Change", "Simulated, mean of the recorded 10 minutes", title]),
         "Not certain",
     ]
+
+
+@pytest.mark.parametrize(("before", "is_left"), [((API,), False), ((API, WEB), True)])
+def test_a_cost_that_the_change_itself_adds_is_not_still_a_problem(planned, before, is_left):
+    def kept(*objects):
+        edits = tuple(FixEdit(object=name, key="replicas", value="1") for name in objects)
+        cost = FindingCost(monthly=100 * len(objects))
+        return replace(stuck(API, "node-kept"), cause="pool-minimum", objects=objects, cost=cost, edits=edits)
+
+    report = planned(11)
+    today, changed = report.candidates
+    changed = replace(changed, findings=(kept(API, WEB),))
+    report = replace(report, candidates=(replace(today, findings=(kept(*before),)), changed))
+    assert bool(Subject(report, changed).remaining()) == is_left
 
 
 def test_shortened_names_still_differ():

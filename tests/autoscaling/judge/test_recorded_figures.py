@@ -10,6 +10,7 @@ from stowplan_autoscaling.judge.today.recorded_figures import slow_starts_of, wi
 from stowplan_autoscaling.loading.load import load_simulation
 from stowplan_autoscaling.results.findings import finding
 from stowplan_autoscaling.results.findings.symptom_code import SYMPTOM
+from stowplan_autoscaling.results.findings.wording import as_predicted, rendered
 from stowplan_autoscaling.results.survey import PastIncident
 from stowplan_autoscaling.runs.storage.comparison import Finding
 from stowplan_autoscaling.spec.recording import RecordingSpec
@@ -81,3 +82,10 @@ def test_only_a_first_start_that_takes_minutes_longer_is_stated():
 def test_a_usual_wait_has_the_recorded_count():
     sentence = usual_wait_sentence(job_wait(pods=14, waited=9))
     assert sentence == "9 of 14 new pods of ci/build waited for a node, for up to 7 min."
+
+
+def test_replicas_that_start_late_have_one_time_and_do_become_ready():
+    late = of_run("replicas-not-ready", WEB, seconds=2580, reason="image-pull", delay=180)
+    found = as_predicted(rendered(late, [late]))
+    assert found.title == f"Some replicas of {WEB} would take ten minutes or more to become ready"
+    assert found.why == ("New pods spent 3 min on average pulling their image.",)

@@ -144,6 +144,8 @@ class Subject:
     def remaining(self) -> list[Finding]:
         """Return the problems of the baseline that the change bears on, as the candidate still has them."""
         effects = [(found, self._effect_on(found)) for found in self.baseline.findings if found.code != SYMPTOM]
+        # A cost of other objects is not left by the change, even if the changed ones now add to it.
+        effects = [(found, effect) for found, effect in effects if is_broken(found) or self._bears_on(found)]
         # What is broken may show under another cause or symptom.
         left = [effect.remains for found, effect in effects if effect.outcome == "left" or is_broken(found)]
         remaining = [
