@@ -266,7 +266,7 @@ def test_evictions_are_incidents_of_a_workload_or_a_group(tmp_path):
 
 
 @pytest.mark.parametrize(
-    ("created", "cause"), [(330, "a new node took no pod for 11.5 min"), (1000, "they got new nodes"), (-600, "Kueue")]
+    ("created", "cause"), [(330, "a new node took no pod for 11.5 min"), (1000, "new nodes took"), (-600, "Kueue")]
 )
 def test_the_time_since_the_creation_of_a_pods_node_is_not_blamed_on_a_queue(tmp_path, created, cause):
     story = Story()
