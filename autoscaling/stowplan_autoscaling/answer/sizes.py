@@ -9,7 +9,7 @@ from typing import Final
 
 from stowplan_autoscaling.inputs.formats.amounts import HOURS_PER_MONTH
 from stowplan_autoscaling.inputs.keys import Key
-from stowplan_autoscaling.judge.amounts import percent, share_of
+from stowplan_autoscaling.judge.amounts import money, percent, share_of
 from stowplan_autoscaling.judge.verdicts.stated_cost import deciding_releases, is_negligible
 from stowplan_autoscaling.judge.verdicts.subject import Subject
 from stowplan_autoscaling.results.releases import AfterReleases
@@ -65,6 +65,11 @@ def comparison_blocks(subject: Subject) -> list[Block]:
         rows += moved
         blocks.append(outcome_table("More outcomes", others, is_folded=True))
     table = _table(subject, rows, releases)
+    booting = report.backtest.booting_cost * HOURS_PER_MONTH if report.backtest else 0.0
+    cost = subject.baseline.metrics.get(parts.MONTHLY)
+    if cost and booting > _NOTABLE * cost.median and not releases and _real_figures(subject, None):
+        text = f'"Without" includes {money(booting, report.currency)} a month for nodes that are still booting.'
+        blocks.insert(0, Paragraph(f'{text} "Real" counts a node only once it has registered.', "note"))
     return [table, *blocks, queue_table(report, candidate, workloads[:_ROWS])]
 
 

@@ -23,4 +23,6 @@ def test_an_instance_counts_from_the_registration_of_its_node(tmp_path, commitme
         "small,a,on-demand,1,-300,-300,\nlarge,a,on-demand,2,240,300,\nlarge,a,on-demand,2,570,,\n"
     )
     baseline = SimpleNamespace(pools=(), of=lambda _: (), prices=PriceBook(rows={}, commitments=commitments))
-    assert _run(baseline, str(tmp_path), (), 600)["cost"].mean() == pytest.approx(seen)
+    curves = _run(baseline, str(tmp_path), (), 600)
+    assert curves["cost"].mean() == pytest.approx(seen)
+    assert curves["booting"].mean() == pytest.approx(0 if commitments else 0.3)

@@ -1,5 +1,8 @@
 """In the answer about today, a time or a count is the recorded one, or says that it is simulated."""
 
+from types import SimpleNamespace
+
+import numpy as np
 import pytest
 from msgspec.structs import asdict
 
@@ -7,6 +10,7 @@ from stowplan_autoscaling.answer.cluster_headline import broken_headline
 from stowplan_autoscaling.answer.incidents import usual_wait_sentence
 from stowplan_autoscaling.judge.today.merging import with_real_figures
 from stowplan_autoscaling.judge.today.recorded_figures import slow_starts_of, with_recorded_figures
+from stowplan_autoscaling.judge.today.recorded_hpas import _at_bounds
 from stowplan_autoscaling.loading.load import load_simulation
 from stowplan_autoscaling.results.findings import finding
 from stowplan_autoscaling.results.findings.symptom_code import SYMPTOM
@@ -89,3 +93,19 @@ def test_replicas_that_start_late_have_one_time_and_do_become_ready():
     found = as_predicted(rendered(late, [late]))
     assert found.title == f"Some replicas of {WEB} would take ten minutes or more to become ready"
     assert found.why == ("New pods spent 3 min on average pulling their image.",)
+
+
+def test_a_usual_wait_names_the_limit_that_its_pool_had_reached():
+    sentence = usual_wait_sentence(job_wait(pods=14, waited=9, reached_limit="NodePool ci was at its limit of 8 CPUs"))
+    assert sentence.endswith("for up to 7 min, while NodePool ci was at its limit of 8 CPUs.")
+
+
+@pytest.mark.parametrize(("busy", "times"), [(20, [3000]), (4, [])])
+def test_an_hpa_that_lacked_replicas_for_a_while_has_its_whole_time_at_the_maximum(tmp_path, busy, times):
+    cluster = Cluster().deployment("web", 2).hpa("web", 2, "100m", 50)
+    target = {"type": "Utilization", "averageUtilization": 50}
+    cluster.of("HorizontalPodAutoscaler")[0]["spec"]["metrics"][0]["resource"]["target"] = target
+    (hpa,) = load_simulation(cluster.write(tmp_path)).of("HorizontalPodAutoscaler")
+    pods = np.repeat([hpa.value["spec"]["maxReplicas"], 1], [50, 10])
+    series = SimpleNamespace(pods=pods, cpu=pods * np.repeat([0.6, 0.5], [busy, 60 - busy]))
+    assert [found.evidence["seconds"] for found in _at_bounds(hpa, series, 1.0, 60)] == times

@@ -97,6 +97,14 @@ def test_the_word_follows_from_the_rulings_and_each_cost_has_one_value(seed, mon
     assert amounts <= {abs(saving)}
 
 
+@pytest.mark.parametrize(("error", "booting", "is_told"), [(0.18, 146, True), (0.18, 10, False), (0.03, 30, False)])
+def test_a_note_says_how_much_of_the_gap_to_the_real_cost_is_for_booting_nodes(error, booting, is_told):
+    report = planned(saving=100, error=error)
+    text = screen(replace(report, backtest=replace(report.backtest, booting_cost=booting / 730)))
+    assert ("booting" in text) == is_told
+    assert ('"Without" includes 146 USD a month' in text) == is_told
+
+
 @pytest.mark.parametrize(("later", "word"), [({}, "No harm found."), ({WEB: 2}, f"Caution: {WEB} would be down")])
 def test_a_restart_is_no_caution_if_only_the_transition_evicts_the_workload(later, word):
     text = screen(planned(rulings=[DOWN], transition=replace(REPLACED, later_evictions=later)))
