@@ -173,8 +173,8 @@ def test_a_second_cluster_is_refused_with_the_label_that_selects_this_one(url, c
     assert fitted(url, "shared", cluster_name="prod") == clean
 
 
-@pytest.mark.parametrize(("gone", "warnings"), [(1, 0), (4, 1)])
-def test_nodes_that_went_before_the_snapshot_are_no_second_cluster(gone, warnings):
+@pytest.mark.parametrize(("gone", "removed", "warnings"), [(1, (), 0), (4, (), 1), (4, ("old-0", "old-1"), 0)])
+def test_nodes_that_went_before_the_snapshot_are_no_second_cluster(gone, removed, warnings):
     """An upgrade leaves a label that tells the old nodes from the new ones."""
     nodes = [{"kind": "Node", "metadata": {"name": f"new-{each}"}} for each in range(4)]
     last = [
@@ -184,7 +184,7 @@ def test_nodes_that_went_before_the_snapshot_are_no_second_cluster(gone, warning
     ]
     out = Output()
     history = History(start=0, end=1, step=1, coarse_step=1, rate_window=1, signals={Signal.LAST_NODES: last})
-    check_one_cluster(nodes, history, out)
+    check_one_cluster(nodes, history, out, removed)
     assert ["--cluster-label" in each for each in out.warnings] == [True] * warnings
 
 

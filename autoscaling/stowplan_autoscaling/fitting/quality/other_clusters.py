@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 import shlex
-from collections.abc import Sequence
+from collections.abc import Collection, Sequence
 from typing import Final
 
 from stowplan_autoscaling.fitting.history import History, Signal
@@ -20,11 +20,12 @@ _NOT_OF_CLUSTERS: Final = frozenset({
 _MANY: Final = 0.4
 
 
-def check_one_cluster(objects: Sequence[Object], history: History, out: Output) -> None:
+def check_one_cluster(objects: Sequence[Object], history: History, out: Output, removed: Collection[str] = ()) -> None:
     """Compare the nodes at the end of the history with the snapshot's.
 
     Raises InputError if a label tells the snapshot's nodes from all others. Without one, the snapshot may merely be of
-    another time, which is a warning.
+    another time, which is a warning. A store without staleness markers still shows nodes that were `removed` just
+    before the end, so those give no warning.
     """
     names = {key_of(each).name.lower() for each in objects if each["kind"] == "Node"}
     last = history.of(Signal.LAST_NODES)
@@ -43,7 +44,8 @@ def check_one_cluster(objects: Sequence[Object], history: History, out: Output) 
         if all(each.label(label) == value for each in own) and all(each.label(label) != value for each in others):
             choice = shlex.quote(f"{label}={value}")
             raise InputError("history", "", "", f"holds several clusters ({found}): use {Term.CLUSTER_LABEL} {choice}")
-    if count >= _MANY * (count + len(names)):
+    staying = len({each.label("node") for each in others}.difference(removed))
+    if staying and staying >= _MANY * (staying + len(names)):
         out.warn(
             f"history: {found}: if Prometheus holds several clusters their load is added up, so choose one with "
             f"{Term.CLUSTER_LABEL}. Otherwise move {Term.END} nearer to the snapshot"
