@@ -53,6 +53,7 @@ def test_a_default_that_upstream_has_names_its_source() -> None:
         ".spec.kubelet.startups[].sigma",
         ".spec.kubelet.startups[].stop",
         ".spec.kubelet.images[].missing",
+        ".spec.kubelet.images[].cached",
         ".spec.controllers.watchLatency",
         ".spec.controllers.scheduler.extenderCall",
     }
