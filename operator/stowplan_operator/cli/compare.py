@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-from itertools import pairwise
 from typing import TYPE_CHECKING
 
 import click
@@ -25,6 +24,8 @@ if TYPE_CHECKING:
     from stowplan_autoscaling.extenders import ExtenderFunction
 
 _TYPED = "stowplan.compare_options"
+_NOT_REPEATED = frozenset({"seeds", "jobs", "quiet", "no_report"})
+"""A printed command sets its own seeds, and an answer does not depend on the other three."""
 
 executor_option = click.option(
     "--executor", metavar="ADDRESS",
@@ -49,12 +50,20 @@ def check_executor(ctx: click.Context, jobs: int | None, executor: str | None) -
 
 
 class _RepeatableCommand(GroupedCommand):
-    """A command that keeps its arguments without --seeds, since parsed values have lost their spelling."""
+    """A command that keeps the values of its options as typed, since parsed ones have lost their spelling."""
 
     def parse_args(self, ctx: click.Context, args: list[str]) -> list[str]:
-        pairs = pairwise(["", *args])
-        ctx.meta[_TYPED] = [word for last, word in pairs if "--seeds" not in {last, word.partition("=")[0]}]
-        return super().parse_args(ctx, args)
+        rest = super().parse_args(ctx, list(args))
+        typed, _, _ = self.make_parser(ctx).parse_args(list(args))
+        words: list[str] = []
+        for option in self.params:
+            if option.name not in typed or option.name in _NOT_REPEATED:
+                continue
+            values = typed[option.name] if option.multiple else [typed[option.name]]
+            for value in values:
+                words += [option.opts[0], value] if isinstance(value, str) else [option.opts[0]]
+        ctx.meta[_TYPED] = words
+        return rest
 
 
 @click.command(cls=_RepeatableCommand, short_help="what each candidate saves, and at what price")

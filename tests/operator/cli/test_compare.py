@@ -59,7 +59,8 @@ def test_the_answer_fits_one_screen(done: tuple[str, Path, Result]) -> None:
     assert lines[0].startswith(("Keep today", "No difference", "Use lean", "Trade-off"))
     assert {"today", "more", "lean"} <= {line.split(" ")[0] for line in lines}
     assert len(lines) < 30
-    assert max(map(len, lines)) <= 80
+    # A command stays on one line, so that it can be copied.
+    assert max(len(line) for line in lines if not line.startswith("stowplan ")) <= 80
     assert last == f"The results are in {folder}."
 
 

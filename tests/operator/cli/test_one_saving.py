@@ -60,10 +60,10 @@ def test_the_table_differs_by_the_saving_of_the_headline(tmp_path):
 @pytest.mark.parametrize("seeds", [("--seeds", "3"), ("--seeds=3",)])
 def test_an_undecided_comparison_has_the_figures_of_its_table_and_asks_for_more_seeds(tmp_path, seeds):
     arguments = compared(tmp_path, today=[900, 910, 920], fewer=[905, 960, 1200])
-    screen = invoke("compare", *seeds, *arguments).stdout
+    screen = invoke("compare", *seeds, *arguments, "--fail-on=harm").stdout
     text = " ".join(screen.split())
     assert "Undecided after 3 seeds: it may raise cost per month from 910 USD to 960 USD" in text
     assert re.search(r"fewer \D+ 960 ", text)
     assert "Next: compare again with --seeds 8" in text
     (command,) = [line for line in screen.splitlines() if line.startswith("stowplan compare")]
-    assert shlex.split(command) == ["stowplan", "compare", *arguments, "--seeds", "8"]
+    assert shlex.split(command) == ["stowplan", "compare", *arguments[:6], "--fail-on", "harm", "--seeds", "8"]
