@@ -79,8 +79,9 @@
       elements[index].addEventListener("dblclick", () => plot.x_range.name === "time" ? move("all") : plot.x_range.reset());
     });
     const standing = figures.roots().map(plot => elements[roots.indexOf(plot.id)]);
+    // A figure answers the pointer only once it is painted, which is when its document becomes idle.
+    figures.idle.connect(() => places.forEach(place => place.classList.add("drawn")));
     Bokeh.embed.add_document_standalone(figures, standing[0], standing, false);
-    places.forEach(place => place.classList.add("drawn"));
   }
 
   // ---- time -------------------------------------------------------------------------------------------------------
