@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import time
 from collections.abc import Callable, Generator
 from contextlib import contextmanager
 from typing import TYPE_CHECKING, Any
@@ -14,17 +15,30 @@ if TYPE_CHECKING:
     from playwright.sync_api import Browser, Page
 
 WIDE, NARROW = 1280, 390
+# A busy machine is no failure.
+PATIENCE_SECONDS = 120
 UNDRAWN = """() => Array.from(document.querySelectorAll('.plot'))
   .filter(place => place.offsetParent !== null && !place.classList.contains('drawn')).length"""
 
 
 def eventually(page: Page, expression: str, holds: Callable[[Any], bool]) -> None:
     """Waits until it holds of what the page says. The page forbids what Playwright's own way of waiting needs."""
-    for _ in range(200):
+    deadline = time.monotonic() + PATIENCE_SECONDS
+    while time.monotonic() < deadline:
         if holds(page.evaluate(expression)):
             return
         page.wait_for_timeout(50)
     pytest.fail(f"never held of {expression}: {page.evaluate(expression)}")
+
+
+@contextmanager
+def timers_paused(page: Page) -> Generator[None]:
+    """Hold back the timers that the page sets, so that the time between two input events makes no difference."""
+    page.clock.install(time=0)
+    # The clock runs until it is paused, and cannot be set back.
+    page.clock.pause_at(PATIENCE_SECONDS)
+    yield
+    page.clock.resume()
 
 
 class Watched:
@@ -61,7 +75,7 @@ def opened(
     context = browser.new_context(
         viewport={"width": width, "height": 900}, color_scheme=scheme, offline=True, reduced_motion="reduce", **options
     )
-    context.set_default_timeout(120_000)  # Milliseconds; a busy machine is no failure.
+    context.set_default_timeout(PATIENCE_SECONDS * 1000)
     watched = Watched(context.new_page())
     watched.page.goto(shop.page.as_uri())
     if unfold:

@@ -12,7 +12,7 @@ from support.comparisons import BACKTEST, write_comparison
 from support.run_folders import Plan
 
 from .conftest import Written
-from .opened_pages import NARROW, WIDE, eventually, opened
+from .opened_pages import NARROW, WIDE, eventually, opened, timers_paused
 
 if TYPE_CHECKING:
     from playwright.sync_api import Browser
@@ -138,9 +138,11 @@ def test_zoom_moves_all_figures_over_time(browser: Browser, shop: Written) -> No
         box = place.bounding_box()
         assert box is not None
         page.mouse.move(box["x"] + 300, box["y"] + 40)
-        page.mouse.down()
-        page.mouse.move(box["x"] + 600, box["y"] + 60, steps=5)
-        page.mouse.up()
+        # Bokeh takes a button that is held for 300 ms for a long press, which does not zoom.
+        with timers_paused(page):
+            page.mouse.down()
+            page.mouse.move(box["x"] + 600, box["y"] + 60, steps=5)
+            page.mouse.up()
         (found,) = widths()
         assert 0.2 * day < found < 0.35 * day
         place.dblclick(position={"x": 300, "y": 60})
