@@ -96,10 +96,13 @@ def test_separate_workers_and_a_job_run(cluster):
 
 
 @pytest.mark.further_case
-def test_a_job_without_a_pod_quotes_the_refusal_and_goes_on_waiting(cluster):
+def test_a_job_without_a_pod_names_the_policy_and_goes_on_waiting(cluster):
     with enforced(cluster, "no-jobs", "pods", "!object.metadata.name.startsWith('stowplan-simulation-')"):
         sure(cluster.api.create(simulation("refused", IN_A_JOB)))
-        cluster.until(lambda: "it breaks no-jobs" in str(status_of(cluster.api, "refused")), "it says why", 60)
+        policy_name = "ValidatingAdmissionPolicy 'no-jobs'"
+        cluster.until(lambda: policy_name in json.dumps(status_of(cluster.api, "refused")), "it says why")
+        # A policy's own message can quote any part of the pod.
+        assert "it breaks" not in json.dumps(status_of(cluster.api, "refused"))
         assert conditions(status_of(cluster.api, "refused"))["Succeeded"] == "Unknown Running"
     wait_succeeded(cluster, "refused")
 
