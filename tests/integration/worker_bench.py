@@ -21,7 +21,7 @@ from integration.control_plane import API_SERVER, ControlPlane
 from integration.kube_api import KubeApi
 from integration.scheduling_load import NAMESPACE, create_all, node, pod, unbound
 from integration.worker_account import worker_kubeconfig
-from integration.worker_process import PATIENCE, WorkerProcess, worker_configuration
+from integration.worker_process import FAST_LEASE, PATIENCE, WorkerProcess, worker_configuration
 
 NAME: Final = "dense"
 """schedulerName of the pods."""
@@ -44,7 +44,7 @@ class Bench:
     ) -> WorkerProcess:
         """A worker of the folder's own group: its name is the test's."""
         if configuration is None:
-            configuration = worker_configuration(NAME, name=group_of(folder))
+            configuration = worker_configuration(NAME, name=group_of(folder), lease=FAST_LEASE)
         return WorkerProcess(self.plane, folder, configuration, kubeconfig=self.kubeconfig, label=label)
 
 

@@ -29,7 +29,7 @@ KUBE_SCHEDULER_CONFIGURATION: Final = {
 }
 
 FAST_LEASE: Final = {"leaseDurationSeconds": 4, "renewDeadlineSeconds": 3, "retryPeriodSeconds": 1}
-"""Others take over after four seconds: the tests need not wait for fifteen."""
+"""For tests of takeovers, which need not wait fifteen seconds. On a busy machine, a leader can lose it by itself."""
 
 
 def worker_configuration(
@@ -40,7 +40,7 @@ def worker_configuration(
 ) -> dict[str, Any]:
     """A WorkerConfiguration for profiles, given as schedulerName or as a profile of a KubeSchedulerConfiguration.
 
-    `lease`: leaderElection; by default a fast one. `modes`: further fields of entries of `profiles`, by schedulerName.
+    `lease`: fields of leaderElection. `modes`: further fields of entries of `profiles`, by schedulerName.
     """
     listed = [{"schedulerName": each} if isinstance(each, str) else dict(each) for each in profiles]
     return {
@@ -54,7 +54,7 @@ def worker_configuration(
             | dict((modes or {}).get(each["schedulerName"], {}))
             for each in listed
         ],
-        "leaderElection": {"namespace": NAMESPACE, **(FAST_LEASE if lease is None else lease)},
+        "leaderElection": {"namespace": NAMESPACE, **(lease or {})},
     }
 
 
