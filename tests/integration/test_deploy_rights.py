@@ -27,7 +27,7 @@ from integration.operator_process import OperatorProcess, Profiles
 from integration.rights_audit import RightsAudit, uncovered, unused
 from integration.scheduling_load import node, pod, pods_of, wait_bound
 from integration.versions import IS_SINCE_1_38, WITHOUT_STREAMED_LISTS, reference_only
-from integration.worker_process import FAST_LEASE, WorkerProcess, worker_configuration
+from integration.worker_process import WorkerProcess, worker_configuration
 from stowplan_operator.api.pool_rights import POOLS
 from stowplan_operator.api.rights import OPERATOR, WORKER, Right
 from stowplan_operator.handlers.names import NODE_POOL, SIMULATION
@@ -162,7 +162,7 @@ def test_a_worker_uses_every_right_of_its_role_and_asks_for_no_other(
 ) -> None:
     """Pods are bound, wait, push others out, and are asked for again when another client has bound them."""
     granted = grants(roles, WORKER_ACCOUNT)
-    configuration = worker_configuration("dense", name=GROUP, lease={**FAST_LEASE, "namespace": OWN_NAMESPACE})
+    configuration = worker_configuration("dense", name=GROUP, lease={"namespace": OWN_NAMESPACE})
     kubeconfig = kubeconfig_of(plane, WORKER_ACCOUNT, OWN_NAMESPACE, tmp_path)
     with closing(plane.api) as api, WorkerProcess(plane, tmp_path, configuration, kubeconfig=kubeconfig) as worker:
         worker.wait_leading()

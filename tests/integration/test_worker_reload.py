@@ -14,7 +14,7 @@ from typing import Any, Final
 import pytest
 
 from integration.worker_bench import NAME, Bench, Load, bound_once, group_of, open_bench
-from integration.worker_process import FAST_LEASE, WorkerProcess, worker_configuration
+from integration.worker_process import WorkerProcess, worker_configuration
 
 pytestmark = [pytest.mark.rig, pytest.mark.slow]
 
@@ -50,7 +50,7 @@ def scoring(strategy: str, weight: int) -> dict[str, Any]:
 
 def generation(number: int, strategy: str, folder: Path) -> dict[str, Any]:
     modes = {NAME: {"generation": number, "hash": f"hash-{number}"}}
-    return worker_configuration(scoring(strategy, number), name=group_of(folder), lease=FAST_LEASE, modes=modes)
+    return worker_configuration(scoring(strategy, number), name=group_of(folder), modes=modes)
 
 
 def runs(worker: WorkerProcess, number: int) -> bool:
@@ -126,9 +126,9 @@ def test_a_mounted_configmap_that_changes_is_noticed(bench: Bench, tmp_path: Pat
 
 
 def test_what_a_worker_keeps_for_life_cannot_change(bench: Bench, tmp_path: Path) -> None:
-    with bench.worker(tmp_path) as worker:
+    with bench.worker(tmp_path, configuration=worker_configuration(NAME, name=group_of(tmp_path))) as worker:
         worker.wait_ready()
-        worker.configure(worker_configuration(NAME, name="other", lease=FAST_LEASE))
+        worker.configure(worker_configuration(NAME, name="other"))
         worker.until(lambda: bool(worker.status()["error"]), "the error is told")
         assert worker.status()["error"].endswith("name: cannot change while the worker runs: restart it")
         time.sleep(1.5)
