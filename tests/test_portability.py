@@ -6,7 +6,7 @@ from types import SimpleNamespace
 import pytest
 
 from stowplan_autoscaling.experiment import LocalExecutor, compare, plan_of
-from stowplan_autoscaling.runs.executors import worker
+from stowplan_autoscaling.runs.executors import forking, worker
 from stowplan_operator.cli import application, cli
 from support.experiments import written
 from support.processes import python_piped
@@ -32,6 +32,7 @@ def test_every_command_loads_without_the_posix_modules():
 @pytest.mark.slow
 @pytest.mark.processes
 def test_workers_start_without_signal_masks_and_the_resource_tracker(tmp_path, monkeypatch):
+    monkeypatch.setattr(forking, "CAN_FORK", False)
     monkeypatch.setattr(worker, "resource_tracker", None)
     monkeypatch.setattr(worker, "signal", SimpleNamespace())
     compare(plan_of(written(tmp_path, seeds=1)), str(tmp_path / "out"), LocalExecutor(1))

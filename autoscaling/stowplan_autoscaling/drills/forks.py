@@ -5,14 +5,13 @@ from __future__ import annotations
 import gc
 import os
 import signal
-import sys
 import warnings
 from collections import deque
 from collections.abc import Callable, Generator, Iterator, Sequence
 from contextlib import ExitStack, contextmanager, redirect_stderr, redirect_stdout, suppress
 from multiprocessing.connection import Pipe, wait
 from pathlib import Path
-from typing import TYPE_CHECKING, Final, NamedTuple, NoReturn
+from typing import TYPE_CHECKING, NamedTuple, NoReturn
 
 from stowplan_autoscaling.runs.executors.cell import Cell, CellResult, folder_of, run_cell
 from stowplan_autoscaling.runs.executors.executor import Done, Listener, Load, WorkerLostError, sendable
@@ -23,9 +22,6 @@ if TYPE_CHECKING:
 
     from stowplan_autoscaling.cosim.run import SettledDrill
     from stowplan_autoscaling.loading.load import LoadedSimulation
-
-CAN_FORK: Final = sys.platform == "linux"
-"""Windows has no fork, and the system libraries of macOS may crash in a forked process."""
 
 
 class _Fork(NamedTuple):

@@ -14,6 +14,9 @@ from stowplan_autoscaling.inputs.errors import InputError
 _held: set[tuple[int, Path]] = set()
 """Thread and directory of each lock of this process, so that a caller can lock around a function that locks too."""
 
+_descriptors: set[int] = set()
+"""The open directories that carry those locks."""
+
 
 @contextmanager
 def locked(directory: Path) -> Iterator[None]:
@@ -46,9 +49,26 @@ def _lock(directory: Path, stack: ExitStack) -> None:
         # Some network file systems cannot lock a directory; that is no reason to refuse them.
         with suppress(OSError):
             descriptor = os.open(directory, os.O_RDONLY)
-            stack.callback(os.close, descriptor)
+            _descriptors.add(descriptor)
+            stack.callback(_unlock, descriptor)
             try:
                 fcntl.flock(descriptor, fcntl.LOCK_EX | fcntl.LOCK_NB)
             except BlockingIOError:
                 message = "is in use by another run of stowplan: wait for it, or name another directory with --results"
                 raise InputError(str(directory), "", "", message) from None
+
+
+def _unlock(descriptor: int) -> None:
+    if descriptor in _descriptors:
+        _descriptors.remove(descriptor)
+        os.close(descriptor)
+
+
+def _leave_locks_to_parent() -> None:
+    """Close a fork's copies of the locks, which would otherwise last until the fork ends."""
+    for descriptor in list(_descriptors):
+        _unlock(descriptor)
+
+
+if sys.platform != "win32":
+    os.register_at_fork(after_in_child=_leave_locks_to_parent)

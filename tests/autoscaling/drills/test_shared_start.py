@@ -18,7 +18,7 @@ from stowplan_autoscaling.results import NullSink
 from support.drill_clusters import Cluster
 from support.faults import labelled
 
-needs_fork = pytest.mark.skipif(not forks.CAN_FORK, reason="drills fork only on Linux")
+needs_fork = pytest.mark.skipif(not runs.CAN_FORK, reason="drills fork only on Linux")
 WEB = {"kind": "Deployment", "namespace": "shop", "name": "web"}
 JOB = {"spec": {"template": {"spec": {"restartPolicy": "Never", "containers": [{"name": "app", "image": "app"}]}}}}
 JOBS = {

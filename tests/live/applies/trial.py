@@ -28,7 +28,6 @@ import contextlib
 import gzip
 import io
 import json
-import multiprocessing
 import re
 import subprocess
 import sys
@@ -38,7 +37,6 @@ from collections.abc import Iterator
 from datetime import UTC, datetime
 from pathlib import Path
 from random import Random
-from unittest import mock
 
 from support.prometheus import serving
 
@@ -262,11 +260,7 @@ def main() -> int:
         work.mkdir(parents=True, exist_ok=True)
         bare = [f"--snapshot={options.folder}/cluster.json.gz", "--no-prometheus"]
         source = bare if options.no_history else [f"--snapshot={options.folder}/hour.stowplan"]
-        # Each plan starts a worker. Forking it from one that has its imports changes no answer.
-        warm = multiprocessing.get_context("forkserver")
-        warm.set_forkserver_preload(["stowplan_operator.cli", "stowplan_autoscaling.runs.executors.local"])
-        with mock.patch("multiprocessing.get_context", return_value=warm):
-            return 0 if check(options.folder, source, options.only, work) else 1
+        return 0 if check(options.folder, source, options.only, work) else 1
 
 
 if __name__ == "__main__":

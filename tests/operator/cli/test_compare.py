@@ -278,6 +278,7 @@ def test_runs_that_fail_are_named_and_the_others_kept_and_shown(tmp_path: Path) 
 # ---- signals ---------------------------------------------------------------------------------------------------------
 
 PROGRAM = [sys.executable, "-c", "from stowplan_operator.cli import main; main()", "compare"]
+BESIDE_A_THREAD = "import threading; threading.Thread(target=threading.Event().wait, daemon=True).start(); "
 
 
 def children_of(pid: int) -> list[int]:
@@ -294,11 +295,12 @@ def children_of(pid: int) -> list[int]:
 
 
 @contextmanager
-def endless_comparison(folder: Path) -> Iterator[subprocess.Popen[str]]:
+def endless_comparison(folder: Path, prelude: str = "") -> Iterator[subprocess.Popen[str]]:
     """Yield a comparison whose two runs have begun and would take for ever."""
     candidates = [{"name": "today"}, {"name": "more", "spec": {"settle": "1m"}}]
     path = write(folder, endless(hours=2000, candidates=candidates, seeds=1))
     command = [*PROGRAM, "-f", path, "--results", "out", "--no-report", "--jobs", "2"]
+    command[2] = prelude + command[2]
     process = subprocess.Popen(
         command, cwd=folder, stdout=subprocess.PIPE, stderr=subprocess.PIPE, text=True, start_new_session=True
     )
@@ -319,12 +321,16 @@ def running(tmp_path: Path) -> Iterator[subprocess.Popen[str]]:
         yield process
 
 
-@pytest.fixture(scope="module")
-def orphaned(tmp_path_factory: pytest.TempPathFactory) -> Iterator[tuple[list[int], list[str]]]:
+@pytest.fixture(scope="module", params=["", BESIDE_A_THREAD], ids=["forked", "spawned"])
+def orphaned(
+    tmp_path_factory: pytest.TempPathFactory, request: pytest.FixtureRequest
+) -> Iterator[tuple[list[int], list[str]]]:
     """The children of a comparison that was killed, and the status that each of its workers had before that."""
-    with endless_comparison(tmp_path_factory.mktemp("orphaned")) as process:
+    with endless_comparison(tmp_path_factory.mktemp("orphaned"), request.param) as process:
         children = children_of(process.pid)
-        workers = [pid for pid in children if b"spawn_main" in Path(f"/proc/{pid}/cmdline").read_bytes()]
+        # A fork has the command line of its parent.
+        mark = b"spawn_main" if request.param else b"compare"
+        workers = [pid for pid in children if mark in Path(f"/proc/{pid}/cmdline").read_bytes()]
         statuses = [Path(f"/proc/{pid}/status").read_text() for pid in workers]
         process.kill()
         process.wait()

@@ -7,7 +7,7 @@ from multiprocessing import active_children
 import pytest
 
 from stowplan_autoscaling.experiment import plan_of, short_runs
-from stowplan_autoscaling.runs.executors import run_queue
+from stowplan_autoscaling.runs.executors import forking, run_queue
 from stowplan_operator.planning import first_answer
 from support.commands import invoke
 from support.drill_clusters import Cluster
@@ -74,6 +74,7 @@ def test_the_processes_import_nothing_from_the_working_directory(tmp_path, monke
     """In the check of a pull request, that directory holds the pull request."""
     (tmp_path / "multiprocessing.py").write_text("open('imported', 'w').close()")
     monkeypatch.chdir(tmp_path)
+    monkeypatch.setattr(forking, "CAN_FORK", False)
     Cluster(2).deployment("web", 2).write(tmp_path)
     invoke("plan", "--snapshot=cluster.json", "--set=deploy/web:replicas=3", "--seeds=1", "-j2", "--no-report")
     assert not (tmp_path / "imported").exists()

@@ -1,8 +1,8 @@
 """A process of this machine that runs cells.
 
-Each worker is a fresh process (spawn) with a pipe. It takes one cell at a time and says how far it is. The end of the
-pipe asks it to stop, so workers also go when this process is gone. Signals from the terminal are for this process
-alone.
+A worker is a fork of this process where that is safe, and a fresh process otherwise. It takes one cell at a time
+through a pipe and says how far it is. The end of the pipe asks it to stop, so workers also go when this process is
+gone. Signals from the terminal are for this process alone.
 """
 
 from __future__ import annotations
@@ -11,19 +11,23 @@ import gc
 import os
 import pickle
 import signal
+import sys
+import warnings
 from collections.abc import Callable, Iterator
 from contextlib import contextmanager, suppress
-from multiprocessing import get_context, resource_tracker
-from threading import Thread
+from contextvars import Context
+from multiprocessing import Pipe, get_context, resource_tracker
 from time import monotonic
-from typing import TYPE_CHECKING, Final
+from typing import TYPE_CHECKING, Final, TextIO
+from weakref import WeakSet
 
 from .cell import Cell, CellResult, run_cell
 from .executor import WorkerLostError, sendable
+from .forking import HarmlessThread, is_safe_to_fork
 
 if TYPE_CHECKING:
     from multiprocessing.connection import Connection
-    from multiprocessing.context import SpawnProcess
+    from multiprocessing.process import BaseProcess
 
     from stowplan_autoscaling.loading.load import LoadedSimulation
 
@@ -43,23 +47,30 @@ _STOP: Final = "stop"
 _HEARD: Final = "heard"
 """The reply to a share. A run sends no other until then, so it never fills the pipe while this process is busy."""
 
+_pipes: WeakSet[Connection] = WeakSet()
+"""This process's ends of the pipes to its workers."""
+
 
 class Worker:
     """A process that runs one simulation at a time."""
 
     def __init__(self, prepare: Prepare | None) -> None:
-        context = get_context("spawn")
-        self.pipe, other = context.Pipe()
-        self._sender: Thread | None = None
-        # A daemon: it is ended with this process if nobody did it before.
-        self._process: SpawnProcess = context.Process(target=_serve, args=(other, prepare), daemon=True)
-        with _safe_path(), _signals_held():
-            self._process.start()
-        other.close()
+        self.pipe, other = Pipe()
+        _pipes.add(self.pipe)
+        self._sender: HarmlessThread | None = None
+        start = _forked if is_safe_to_fork() else _spawned
+        try:
+            self._process = start(other, prepare)
+        except BaseException:
+            # After Ctrl-C, Python would wait at its exit for a worker that nobody knows of.
+            self.pipe.close()
+            raise
+        finally:
+            other.close()
 
     def begin(self, loaded: LoadedSimulation, folder: str) -> None:
         """Give it a run. A thread sends that, because a new process takes a moment before it reads."""
-        self._sender = Thread(target=self._send, args=(pickle.dumps((loaded, folder)),), daemon=True)
+        self._sender = HarmlessThread(target=self._send, args=(pickle.dumps((loaded, folder)),), daemon=True)
         self._sender.start()
 
     def receive(self, cell: Cell) -> float | CellResult:
@@ -116,6 +127,26 @@ class Worker:
         return WorkerLostError(f"the process that ran {cell} {how}")
 
 
+def _forked(pipe: Connection, prepare: Prepare | None) -> BaseProcess:
+    # A daemon: it is ended with this process if nobody did it before.
+    process = get_context("fork").Process(target=_serve_in_fork, args=(pipe, prepare), daemon=True)
+    # Python warns of any other thread, also of a harmless one.
+    with _signals_held(), warnings.catch_warnings(action="ignore", category=DeprecationWarning):
+        process.start()
+    return process
+
+
+def _spawned(pipe: Connection, prepare: Prepare | None) -> BaseProcess:
+    process = get_context("spawn").Process(target=_serve, args=(pipe, prepare), daemon=True)
+    with _safe_path():
+        if hasattr(signal, "pthread_sigmask"):
+            # Starting the tracker unblocks the signals, so it must run first. It exists only on POSIX.
+            resource_tracker.ensure_running()
+        with _signals_held():
+            process.start()
+    return process
+
+
 @contextmanager
 def _safe_path() -> Iterator[None]:
     """Keep the processes that start meanwhile from importing modules of the working directory."""
@@ -137,8 +168,6 @@ def _signals_held() -> Iterator[None]:
     if not hasattr(signal, "pthread_sigmask"):
         yield
         return
-    # Starting the tracker unblocks the signals, so it must run first. It exists only on POSIX.
-    resource_tracker.ensure_running()
     before = signal.pthread_sigmask(signal.SIG_BLOCK, _OURS)
     try:
         yield
@@ -147,6 +176,28 @@ def _signals_held() -> Iterator[None]:
 
 
 # ---- in the worker ---------------------------------------------------------------------------------------------------
+
+
+def _serve_in_fork(pipe: Connection, prepare: Prepare | None) -> None:
+    """Let go of what a fresh process would not have, and serve."""
+    # A collection would write to every object, and so copy the pages that the processes share.
+    gc.freeze()
+    # A pipe only ends once no process has the parent's end of it.
+    for inherited in _pipes:
+        inherited.close()
+    # The progress bar's thread may have held the lock of the old streams, which Python flushes at the end.
+    sys.stdout = _line_stream(1)
+    sys.stderr = _line_stream(2)
+    # The wording of a run's messages must not depend on where the caller was when the worker began.
+    Context().run(_serve, pipe, prepare)
+
+
+def _line_stream(descriptor: int) -> TextIO | None:
+    """Return a new stream for standard output or error, or None if that is closed."""
+    try:
+        return open(descriptor, "w", buffering=1, encoding="utf-8", errors="backslashreplace", closefd=False)
+    except OSError:
+        return None
 
 
 def _serve(pipe: Connection, prepare: Prepare | None) -> None:

@@ -4,11 +4,14 @@ from __future__ import annotations
 
 import asyncio
 import atexit
+import os
 import runpy
 from collections.abc import Mapping, Sequence
 from dataclasses import dataclass
 from functools import cache
 from hashlib import sha256
+from multiprocessing import current_process
+from multiprocessing.process import BaseProcess
 from pathlib import Path
 from typing import Any
 
@@ -60,7 +63,7 @@ class FileExtender:
 
     def __call__(self, request: ExtenderRequest) -> Any:
         try:
-            return _names_in(self.path, self.identity)[self.name](request)
+            return _names_in(self.path, self.identity, current_process())[self.name](request)
         except Exception as error:
             _warn_once(f"--extender: {self.name} raised {type(error).__name__}, which counts as a failed call")
             raise
@@ -76,7 +79,7 @@ class RealExtender:
         call = request.call
         if call.verb is Verb.BIND:
             return DONE
-        runner, client = _connected(self.rules, call.extender)
+        runner, client = _connected(self.rules, call.extender, os.getpid())
         outcome = runner.run(client.post(call)).outcome
         if not outcome.is_done:
             _warn_once(outcome.message)
@@ -90,7 +93,7 @@ def _from_file(place: str, text: str) -> FileExtender:
     path = Path(file).absolute()
     try:
         made = FileExtender(str(path), name, f"{name} {sha256(path.read_bytes()).hexdigest()}")
-        function = _names_in(made.path, made.identity).get(name)
+        function = _names_in(made.path, made.identity, current_process()).get(name)
     except Exception as error:  # noqa: BLE001 - whatever the user's file raises
         raise BadInput(f"--extender: {file}: cannot be loaded: {type(error).__name__}: {error}") from None
     if not callable(function):
@@ -99,13 +102,14 @@ def _from_file(place: str, text: str) -> FileExtender:
 
 
 @cache
-def _names_in(path: str, identity: str) -> dict[str, Any]:
+def _names_in(path: str, identity: str, process: BaseProcess) -> dict[str, Any]:
+    """Run the file once in each worker, as it may open connections. A drill's fork goes on with its parent's state."""
     return runpy.run_path(path)
 
 
 @cache
-def _connected(rules: UrlRules, extender: Extender) -> tuple[asyncio.Runner, ExtenderClient]:
-    """Kept for the life of the process, so that connections are reused."""
+def _connected(rules: UrlRules, extender: Extender, pid: int) -> tuple[asyncio.Runner, ExtenderClient]:
+    """Kept for the life of the process, so that connections are reused. A fork must not use those of its parent."""
     runner, client = asyncio.Runner(), ExtenderClient(rules)
     client.configure([extender])
     atexit.register(runner.close)

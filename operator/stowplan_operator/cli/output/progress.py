@@ -6,12 +6,13 @@ import math
 import sys
 from collections.abc import Callable, Iterator, Sequence
 from contextlib import contextmanager, suppress
-from threading import Event, Thread
+from threading import Event
 from time import monotonic
 from typing import TYPE_CHECKING, Final
 
 import click
 
+from stowplan_autoscaling.runs.executors.forking import HarmlessThread
 from stowplan_autoscaling.text.durations import seconds
 from stowplan_autoscaling.text.one_line import one_line
 
@@ -57,33 +58,36 @@ def progress(
     `faster` says how to shorten a long step.
     """
     if quiet or not sys.stderr.isatty():
-        with _ticking(Display(None, runs, left, quiet=quiet, faster=faster)) as display:
+        display = Display(None, runs, left, quiet=quiet, faster=faster)
+        with _repeating(display.tick, _TICK):
             yield display
         return
     from rich.console import Console
     from rich.progress import BarColumn, Progress, TextColumn
 
     columns = (TextColumn("{task.description}", markup=False), BarColumn(), TextColumn("{task.fields[text]}"))
-    with Progress(*columns, console=Console(stderr=True), transient=True) as bar:
+    # Beside rich's own thread, no worker would be forked.
+    with Progress(*columns, console=Console(stderr=True), transient=True, auto_refresh=False) as bar:
         bar.add_task("preparing", total=None, text="")
-        with _ticking(Display(bar, runs, left, quiet=False, faster=faster)) as display:
+        display = Display(bar, runs, left, quiet=False, faster=faster)
+        with _repeating(display.tick, _TICK), _repeating(bar.refresh, _REDRAW):
             yield display
 
 
 @contextmanager
-def _ticking(display: Display) -> Iterator[Display]:
+def _repeating(update: Callable[[], None], period: float) -> Iterator[None]:
     """Keep a display up to date from another thread, since a slow query or a long computation reports nothing."""
     ended = Event()
 
     def tick() -> None:
         with suppress(OSError):
-            while not ended.wait(_TICK):
-                display.tick()
+            while not ended.wait(period):
+                update()
 
-    thread = Thread(target=tick, name="progress", daemon=True)
+    thread = HarmlessThread(target=tick, name="progress", daemon=True)
     thread.start()
     try:
-        yield display
+        yield
     finally:
         ended.set()
         thread.join()
