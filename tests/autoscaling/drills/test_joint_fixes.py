@@ -2,9 +2,10 @@
 
 import pytest
 
-from stowplan_autoscaling.drills import Rehearsal, Settings, joint_trial
+from stowplan_autoscaling.drills import Rehearsal, Settings, joint_trial, runs
+from stowplan_autoscaling.drills.fix_trials import has_only_local_fixes, patches_disagree
 from stowplan_autoscaling.drills.fixes import added_nodes
-from stowplan_autoscaling.drills.runs import Runs
+from stowplan_autoscaling.drills.result import DrillResult, Fix
 from support.drill_clusters import ZONE, Cluster
 from support.faults import play
 
@@ -12,8 +13,8 @@ HOST = "kubernetes.io/hostname"
 
 
 def drills(folder, cluster, kind):
-    runs = Runs(source=cluster.write(folder), results=str(folder / "out"))
-    return Rehearsal(runs, Settings(kinds=[kind])).run().drills
+    trials = runs.Runs(source=cluster.write(folder), results=str(folder / "out"))
+    return Rehearsal(trials, Settings(kinds=[kind])).run().drills
 
 
 def confirmed(found):
@@ -39,10 +40,42 @@ def test_second_replicas_that_lack_room_together_get_another_node(tmp_path, cpu,
 
 
 @pytest.mark.slow
-def test_fixes_that_hold_together_run_once_and_stay_as_they_are(tmp_path):
+def test_fixes_that_hold_together_settle_once_and_stay_as_they_are(tmp_path, monkeypatch):
+    settled, settle = [], runs.SettledDrill
+    monkeypatch.setattr(runs, "SettledDrill", lambda *arguments: settled.append(1) or settle(*arguments))
     fixes = confirmed(drills(tmp_path, two_single_replicas("200m"), "node"))
     assert (len(fixes), any(map(added_nodes, fixes))) == (2, False)
-    assert joint_runs(tmp_path) == ["current-all1.yaml"]
+    assert joint_runs(tmp_path) == ["current-all-node.yaml"]
+    assert len(settled) == (2 if runs.CAN_FORK else 0), "once without the fixes, and once with all of them"
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize(("cpu", "conflicts"), [("2500m", True), ("200m", False)], ids=["conflict", "no conflict"])
+def test_trying_fixes_at_once_gives_the_results_of_separate_trials(tmp_path, monkeypatch, cpu, conflicts):
+    """A node holds one pod of 2.5 cores. Four nodes can lose one with either second replica, but not with both."""
+    cluster = Cluster(4).deployment("stats", 1, cpu).deployment("preview", 1, cpu)
+    at_once = drills(tmp_path, cluster, "node")
+    assert "current-all-node.yaml" in joint_runs(tmp_path)
+    assert any((tmp_path / "out/drills/runs").glob("current-before-*")) == conflicts
+    assert {fix.text for fix in confirmed(at_once) if added_nodes(fix)} == ({"add 1 node"} if conflicts else set())
+    monkeypatch.setattr(Rehearsal, "_passed_at_once", lambda *_: {})
+    assert drills(tmp_path, cluster, "node") == at_once
+
+
+def fixed_by(*patches, **change):
+    entries = [{"target": target, "patch": patch} for target, patch in patches]
+    fix = Fix(text="edit it", objects=("Deployment shop/web",), change={"patches": entries, "objects": [], **change})
+    return DrillResult(kind="node", status="degraded", fixes=(fix,))
+
+
+def test_fixes_that_could_help_or_undo_each_other_are_tried_separately():
+    web = {"kind": "Deployment", "namespace": "shop", "name": "web"}
+    two, three = (fixed_by((web, {"spec": {"replicas": count}})) for count in (2, 3))
+    assert has_only_local_fixes(two)
+    assert not has_only_local_fixes(fixed_by(({"kind": "NodePool", "namespace": "", "name": "default"}, {})))
+    assert not has_only_local_fixes(fixed_by(objects=[{"kind": "Node"}]))
+    assert not has_only_local_fixes(fixed_by(spec={"nodePools": []}))
+    assert (patches_disagree([two, two]), patches_disagree([two, three])) == (False, True)
 
 
 @pytest.mark.slow
