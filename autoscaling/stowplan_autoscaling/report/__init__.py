@@ -1,7 +1,4 @@
-"""The report of a comparison: one HTML file to show to others.
-
-Its figures are Bokeh's, which nothing outside of this package imports.
-"""
+"""The report of a comparison: one HTML file to show to others."""
 
 from __future__ import annotations
 

@@ -22,13 +22,14 @@ from stowplan_autoscaling.tuning.usage import Curve
 
 from . import palette
 from .answer import Picture, answer_section
-from .charts import Chart, Charts, Level, Series, Stroke
+from .charts import Axis, Chart, Charts, Level, Series, Style
 from .markup import Child, Markup, chip, key, legend, scrolling, tag
 
 _PAGE: Final = 10
+_CHART_HEIGHT: Final = 96
 _MIB: Final = 2**20
 _FAR_LIMIT: Final = 2
-"""A limit above this many times the usage and the requests would flatten them, so only its figure is shown."""
+"""A limit above this many times the usage and the requests would flatten them, so the chart leaves it out."""
 _NO_CURVES: Final = WorkloadCurves(cpu={}, memory={})
 
 
@@ -143,7 +144,7 @@ def _resource_cell(resource: _Resource, amounts: ResourceAdvice, curve: Curve | 
     chart = None
     if curve is not None:
         label = f"{resource.title} over {seconds(curve.seconds)}: {', '.join(words)}"
-        chart = charts.add(_usage_chart(resource, amounts, curve), label, is_small=True)
+        chart = charts.add(_usage_chart(resource, amounts, curve), label)
     first, *rest = words
     return tag(
         "td",
@@ -159,30 +160,27 @@ def _usage_chart(resource: _Resource, amounts: ResourceAdvice, curve: Curve) -> 
     values = [None if value is None else math.ceil(value / resource.curve_size) for value in curve.values]
     request, advised = amounts.request / resource.size, amounts.advised_request / resource.size
     top = max(request, advised, *(value or 0 for value in values))
-    limit = amounts.advised_limit / resource.size
-    if limit <= _FAR_LIMIT * top:
-        top = max(top, limit)
     old_limit = amounts.limit if amounts.limit < amounts.advised_limit else 0
-    marked: tuple[tuple[str, int, str, Stroke], ...] = (
-        ("limit", amounts.advised_limit, palette.RED, "dots"),
-        ("old limit", old_limit, palette.OTHERS, "dots"),
+    marked: tuple[tuple[str, int, str, Style], ...] = (
+        ("limit", amounts.advised_limit, palette.RED, "dotted"),
+        ("old limit", old_limit, palette.OTHERS, "dotted"),
         ("now", amounts.request, palette.OTHERS, "dashes"),
-        ("advised", amounts.advised_request if advised != request else 0, palette.BLUE, "solid"),
+        ("advised", amounts.advised_request if advised != request else 0, palette.BLUE, "line"),
     )
     levels = [
         Level(
-            name=f"{name} {quantity(resource.name, amount)}", value=amount / resource.size, colour=colour, stroke=stroke
+            name=f"{name} {quantity(resource.name, amount)}", value=amount / resource.size, colour=colour, style=style
         )
-        for name, amount, colour, stroke in marked
-        if amount
+        for name, amount, colour, style in marked
+        if 0 < amount / resource.size <= _FAR_LIMIT * top
     ]
-    return Chart(
-        seconds=curve.seconds,
-        top=top or 1.0,
-        unit=resource.unit,
-        areas=[Series(name="usage", colour=palette.USED, values=values, style="pale")],
-        levels=sorted(levels, key=lambda level: -level.value),
-    )
+    usage = Series(name="usage", colour=palette.USED, values=values, style="pale")
+    return Chart(axis=_last(curve.seconds), unit=resource.unit, series=[usage], levels=levels, height=_CHART_HEIGHT)
+
+
+def _last(seconds: float) -> Axis:
+    """Return an axis that counts back from the end of the history."""
+    return Axis(kind="duration", start=-max(seconds, 1.0), end=0.0)
 
 
 def _replicas_cell(row: ContainerAdvice, replicas: Replicas | None, charts: Charts) -> Markup:
@@ -191,18 +189,16 @@ def _replicas_cell(row: ContainerAdvice, replicas: Replicas | None, charts: Char
         return tag("td", edits, data_label="Replicas", data_value="0")
     before, after = (sum(values) / len(values) for values in (replicas.before, replicas.after))
     lines = [
-        Series(
-            name="now", colour=palette.OTHERS, values=[round(count, 1) for count in replicas.before], stroke="dashes"
-        ),
-        Series(name="advised", colour=palette.BLUE, values=[round(count, 1) for count in replicas.after]),
+        Series(name="now", colour=palette.OTHERS, values=replicas.before, style="dashes"),
+        Series(name="advised", colour=palette.BLUE, values=replicas.after),
     ]
-    chart = Chart(seconds=replicas.seconds, top=max(*replicas.before, *replicas.after, 2.0), unit="ready", lines=lines)
+    chart = Chart(axis=_last(replicas.seconds), unit="ready", series=lines, top=2.0, height=_CHART_HEIGHT)
     words = f"{before:,.1f} → {after:,.1f}"
     return tag(
         "td",
         tag("b", words),
         tag("span", " ready on average", class_="unit"),
-        charts.add(chart, f"Ready replicas over {seconds(replicas.seconds)}: {words} on average", is_small=True),
+        charts.add(chart, f"Ready replicas over {seconds(replicas.seconds)}: {words} on average"),
         edits,
         data_label="Replicas",
         data_value=f"{before:.3f}",

@@ -4,39 +4,31 @@ from __future__ import annotations
 
 from typing import Final
 
-import numpy as np
-from bokeh.plotting import figure
-
 from stowplan_autoscaling.judge.amounts import percent
 from stowplan_autoscaling.results.backtest import Backtest, BacktestCurve, BacktestFigure, BacktestWait
 from stowplan_autoscaling.runs.storage.comparison import ComparisonReport
 
 from . import palette
 from .amounts import NOTHING, amount
-from .embedding import Documents
-from .figures import TimeAxis, hover, source, step_area, step_line
+from .charts import Axis, Chart, Charts, Series, clock
 from .markup import Child, Markup, key, legend, table, tag
-from .sections import panel, section
+from .sections import section
 
 WORKLOADS: Final = 10
 _TITLES: Final = {"replicaHours": "Replicas", "nodeHours": "Nodes", "cost": "Cost per hour"}
 
 
-def build(comparison: ComparisonReport, backtest: Backtest, documents: Documents) -> Markup:
+def build(comparison: ComparisonReport, backtest: Backtest, charts: Charts) -> Markup:
     """The section."""
-    axis = TimeAxis(backtest.start, comparison.duration)
+    axis = clock(backtest.start, backtest.duration)
     colour = palette.of_candidates(comparison)[comparison.baseline]
     figures = {each.name: each for each in (*backtest.totals, *backtest.workloads)}
     captions = [_caption(figures[curve.name]) for curve in backtest.curves]
     captions += [f"on average, {_caption(backlog)}" for backlog in backtest.backlogs]
     curves = (*backtest.curves, *backtest.backlog_curves)
-    places = documents.add(
-        [_overlay(curve, axis, backtest.duration, colour) for curve in curves],
-        [f"{curve.title}: {words}" for curve, words in zip(curves, captions, strict=True)],
-    )
     panels = [
-        panel(_TITLES.get(curve.name, curve.title), curve.unit, place, words)
-        for curve, place, words in zip(curves, places, captions, strict=True)
+        charts.panel(_TITLES.get(curve.name, curve.title), _overlay(curve, axis, colour), words)
+        for curve, words in zip(curves, captions, strict=True)
     ]
     rows = [_row(each) for each in (*backtest.totals, *backtest.workloads[:WORKLOADS], *backtest.backlogs)]
     waits = sorted(backtest.waits, key=lambda wait: -abs(wait.predicted - wait.recorded))
@@ -52,16 +44,10 @@ def build(comparison: ComparisonReport, backtest: Backtest, documents: Documents
     )
 
 
-def _overlay(curve: BacktestCurve, axis: TimeAxis, duration: float, colour: str) -> figure:
-    recorded, predicted = (np.array([*each, each[-1]], dtype=np.float64) for each in (curve.recorded, curve.predicted))
-    times = axis.moments(np.linspace(0.0, duration, len(recorded), dtype=np.float64))
-    data = source({"time": times, "zero": np.zeros(len(times)), "recorded": recorded, "predicted": predicted})
-    made = axis.figure(max(*curve.recorded, *curve.predicted))
-    step_area(made, data, "zero", "recorded", palette.RECORDED, style="pale")
-    step_line(made, data, "recorded", palette.RECORDED)
-    line = step_line(made, data, "predicted", colour)
-    hover(made, line, [(name, f"@{name}{{0,0.[00]}}") for name in ("recorded", "predicted")])
-    return made
+def _overlay(curve: BacktestCurve, axis: Axis, colour: str) -> Chart:
+    recorded = Series(name="recorded", colour=palette.RECORDED, values=curve.recorded, style="pale")
+    predicted = Series(name="predicted", colour=colour, values=curve.predicted)
+    return Chart(axis=axis, unit=curve.unit, series=[recorded, predicted])
 
 
 def _error(each: BacktestFigure) -> str:

@@ -4,13 +4,12 @@ from __future__ import annotations
 
 from datetime import date
 from pathlib import Path
-from typing import Final
+from typing import TYPE_CHECKING, Final
 
 from msgspec.structs import replace
 
 from stowplan_autoscaling.answer.details import effect_table, metric_blocks, setting_blocks
 from stowplan_autoscaling.answer.parts import heading
-from stowplan_autoscaling.drills import DrillReport
 from stowplan_autoscaling.results.survey import read_cluster_name
 from stowplan_autoscaling.runs.measures.pods import read_pods
 from stowplan_autoscaling.runs.storage.comparison import ComparisonReport
@@ -36,8 +35,6 @@ from . import (
 from .advice_table import advice_section
 from .answer import html_of
 from .charts import Charts
-from .drills import drill_sections
-from .embedding import Documents
 from .markup import Markup, tag
 from .overview import before_and_after
 from .page import page
@@ -45,6 +42,9 @@ from .runs import load_runs
 from .sections import section, side_by_side
 from .sides import with_side_names
 from .steps import Steps
+
+if TYPE_CHECKING:
+    from stowplan_autoscaling.drills import DrillReport
 
 _OF_NODES: Final = ("costs", "pending", "packing", "supply")
 """The sections that a small run has no figures for."""
@@ -71,19 +71,19 @@ def page_of(
     names = comparison.real_names
     comparison, advice = names.view(comparison), names.view(advice)
     runs = tuple(one.with_names(names) for one in runs)
-    documents, charts = Documents(), Charts()
+    charts = Charts()
     picture = node_map.build(comparison, folder, runs)
-    chart = None if comparison.nodes else before_and_after(comparison, documents)
+    chart = None if comparison.nodes else before_and_after(comparison, charts)
     if (two_weeks := weeks.build(comparison, charts)) is not None:
         chart = tag("div", chart, two_weeks)
     sections = [
         ("verdict", "Verdict", verdict.build(comparison, None if advice else chart, picture, steps)),
         ("costs", "Who costs what", costs.build(comparison, charts)),
-        ("time", "Over time", timeline.build(comparison, runs, documents)),
-        ("pending", "Pending", pending.build(comparison, runs, pods, documents)),
+        ("time", "Over time", timeline.build(comparison, runs, charts)),
+        ("pending", "Pending", pending.build(comparison, runs, pods, charts)),
         ("waiting", "Why pods waited", waiting.build(runs, pods)),
-        ("packing", "Packing", packing.build(comparison, runs, documents)),
-        ("supply", "Node autoscaling", supply.build(comparison, runs, documents)),
+        ("packing", "Packing", packing.build(comparison, runs, charts)),
+        ("supply", "Node autoscaling", supply.build(comparison, runs, charts)),
         ("loops", "Loops", loops.build(runs)),
         ("metrics", "Metrics", _metrics(comparison)),
         ("origin", "Origin", origin.build(comparison)),
@@ -93,17 +93,20 @@ def page_of(
     if len(comparison.candidates) > 2:
         sections.insert(-1, ("settings", "Settings", _settings(comparison)))
     if comparison.backtest is not None:
-        sections.insert(2, ("backtest", "Backtest", backtest.build(comparison, comparison.backtest, documents)))
+        sections.insert(2, ("backtest", "Backtest", backtest.build(comparison, comparison.backtest, charts)))
     if (waits := jobs.build(comparison, runs)) is not None:
         sections.insert(2, ("jobs", "Jobs", waits))
     if advice is not None:
-        curve = tuning.trade_off(advice, palette.of_candidates(comparison), documents)
+        curve = tuning.trade_off(advice, palette.of_candidates(comparison), charts)
         content = advice_section(advice, folder, charts, curve, chart=chart, command=steps.tune_command)
         sections.insert(0, ("advice", "Advice", content))
     if drills is not None:
-        sections[1:1] = drill_sections(drills, documents)
+        # The drills import the whole simulator, which takes longer than the rest of the page.
+        from .drills import drill_sections
+
+        sections[1:1] = drill_sections(drills, charts)
     cluster = read_cluster_name(folder) or comparison.name
-    return page(f"{cluster}: {_question(comparison, advice)}", heading(comparison), sections, documents, charts, made)
+    return page(f"{cluster}: {_question(comparison, advice)}", heading(comparison), sections, charts, made)
 
 
 def _metrics(comparison: ComparisonReport) -> Markup:

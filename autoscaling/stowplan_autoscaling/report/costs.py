@@ -15,9 +15,9 @@ from stowplan_autoscaling.runs.storage.comparison import CandidateReport, Compar
 from stowplan_scheduler.timestamps import format_time, parse_time
 
 from . import palette
-from .charts import Chart, Charts, Series, Style
+from .charts import Chart, Charts, Series, Style, clock
 from .markup import Child, Markup, key, legend, table, tag
-from .sections import Tab, panel, section, tabs
+from .sections import Tab, section, tabs
 
 ROWS: Final = 15
 ALL_ROWS: Final = 1000
@@ -56,26 +56,21 @@ def _over_time(comparison: ComparisonReport, candidates: list[CandidateReport], 
     }
     if not stacks:
         return None
-    totals = {name: np.sum(list(stack.values()), axis=0) for name, stack in stacks.items()}
-    top, unit = 1.05 * max(float(total.max()) for total in totals.values()) or 1.0, f"{comparison.currency} a month"
+    axis = clock(comparison.start, comparison.duration)
+    unit = f"{comparison.currency} a month"
     panels = []
     for name, stack in stacks.items():
         areas = [
-            Series(
-                name=part,
-                colour=colours.get(part, palette.OTHERS),
-                values=curve.round(2).tolist(),
-                style=_style(part),
-            )
+            Series(name=part, colour=colours.get(part, palette.OTHERS), values=curve, style=_style(part))
             for part, curve in stack.items()
         ]
-        total = totals[name]
+        total = np.sum(list(stack.values()), axis=0)
         words = (
             f"From {total.min():,.0f} to {total.max():,.0f} {unit}, and {total.mean():,.0f} on average. Times are UTC."
         )
         title = f"Cost over time: {name}" if len(comparison.candidates) > 1 else "Cost over time"
-        chart = Chart(start=comparison.start, seconds=comparison.duration, top=top, unit=unit, areas=areas)
-        panels.append(panel(title, f"{unit}, at each moment's rate", charts.add(chart, f"{title}: {words}"), words))
+        chart = Chart(axis=axis, unit=unit, series=areas, scale="monthly cost", height=210)
+        panels.append(charts.panel(title, chart, words, note=f"{unit}, at each moment's rate"))
     parts = dict.fromkeys(part for stack in stacks.values() for part in stack)
     keys = [key(colours.get(part, palette.OTHERS), part, _style(part)) for part in parts]
     figures = [_curve_table(comparison, name, stack) for name, stack in stacks.items()]

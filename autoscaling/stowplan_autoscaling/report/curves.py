@@ -15,7 +15,7 @@ from typing import Final, Literal
 import numpy as np
 
 from stowplan_autoscaling.results.records import TABLES, Row, ServiceSample, WorkloadSample
-from stowplan_autoscaling.runs.measures.run_tables import Floats, Held, read_rows, sample_times
+from stowplan_autoscaling.runs.measures.run_tables import Floats, read_rows, sample_times
 
 MAX_POINTS: Final = 2880
 """A day at 30 seconds."""
@@ -127,8 +127,3 @@ def thinned(series: Series, keep: Mapping[str, Keep], duration: float, limit: in
 def largest(sizes: Mapping[str, float], limit: int) -> tuple[str, ...]:
     """The names of the largest; of equal ones the first by name."""
     return tuple(sorted(sizes, key=lambda name: (-sizes[name], name))[:limit])
-
-
-def spent(times: Floats, rate: Floats) -> Floats:
-    """What a rate per hour has added up to at each moment; it holds until the next one. times in seconds."""
-    return Held(times, np.nan_to_num(rate)).integral(times) / 3600

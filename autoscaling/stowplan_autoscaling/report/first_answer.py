@@ -1,4 +1,4 @@
-"""The page of an answer for which the whole cluster did not run. It needs no Bokeh."""
+"""The page of an answer for which the whole cluster did not run."""
 
 from __future__ import annotations
 
@@ -32,4 +32,4 @@ def first_answer_page(
         sections.append(("costs", "Who costs what", costs.build(named, charts)))
     question = "what does it cost, and why?" if advice is None else "what should its settings be?"
     cluster = read_cluster_name(folder) or comparison.name
-    return page(f"{cluster}: {question}", "From what the cluster recorded", sections, None, charts, made)
+    return page(f"{cluster}: {question}", "From what the cluster recorded", sections, charts, made)

@@ -2,9 +2,8 @@
 
 from __future__ import annotations
 
+from importlib.metadata import version
 from typing import Final
-
-import bokeh
 
 from stowplan_autoscaling.answer.parts import period
 from stowplan_autoscaling.runs.storage.comparison import ComparisonReport
@@ -34,7 +33,7 @@ def build(comparison: ComparisonReport) -> Markup:
         ("Seeds", f"{listed([str(seed) for seed in comparison.seeds], 40)}: {same_draws}"),
         ("Stowplan", origin.version),
         ("Behaves as", f"Kubernetes {origin.kubernetes}"),
-        ("Drawn with", f"Bokeh {bokeh.__version__}"),
+        ("Drawn with", f"Bokeh {version('bokeh')}"),
         ("Reproduce with", tag("code", f"stowplan compare -f simulation.yaml {options} --results DIR")),
         ("Ranges", _bands(comparison)),
         (

@@ -1,52 +1,42 @@
-"""The section "Packing": how full nodes were by pool, what was stranded, and how single nodes stood."""
+"""The section "Packing": how full nodes were by pool, and what was stranded."""
 
 from __future__ import annotations
 
 from collections.abc import Sequence
-from typing import Final, NamedTuple
+from typing import Final
 
 import numpy as np
-from bokeh.models import HoverTool, NumeralTickFormatter, Range1d
 
-from stowplan_autoscaling.results.records import NodeRecord, PoolSample
-from stowplan_autoscaling.results.report import NodeReport, PoolReport
+from stowplan_autoscaling.results.records import PoolSample
+from stowplan_autoscaling.results.report import PoolReport
 from stowplan_autoscaling.runs.measures.run_tables import Floats
 from stowplan_autoscaling.runs.storage.comparison import ComparisonReport
 
 from . import palette
 from .amounts import amount, listed, short
+from .charts import Chart, Charts, Style, clock, legend_of
+from .charts import Series as Curve
 from .curves import Keep, Series, largest, read_series
-from .embedding import Documents
-from .figures import Choice, TimeAxis, hover, plain, source, step_area, step_line
-from .markup import Child, Markup, key, legend, table, tag
-from .rows import number_of, records
+from .markup import Child, Markup, table, tag
 from .runs import CandidateRuns
-from .sections import Tab, panel, picker, section, tabs
+from .sections import Tab, picker, section, tabs
 from .timeline import pool_name
 
 POOLS: Final = 8
-NODES: Final = 2000
-"""So many nodes stand in the scatter of a candidate: those with the most node hours."""
 
 ALL: Final = "all pools"
 _RESOURCES: Final = ("cpu", "memory")
 _COLUMNS: Final[dict[str, Keep]] = {
     f"{resource}_{part}": "mean" for resource in _RESOURCES for part in ("used", "requested", "allocatable", "stranded")
 }
+_PARTS: Final[tuple[tuple[str, str, Style], ...]] = (
+    ("requested", palette.REQUESTED, "pale"),
+    ("used", palette.USED, "line"),
+    ("stranded", palette.STRANDED, "hatch"),
+)
 
 
-class _Dot(NamedTuple):
-    """A node of the scatter."""
-
-    node: str
-    pool: str
-    cpu: float
-    memory: float
-    price: float
-    hours: float
-
-
-def build(comparison: ComparisonReport, runs: Sequence[CandidateRuns], documents: Documents) -> Markup:
+def build(comparison: ComparisonReport, runs: Sequence[CandidateRuns], charts: Charts) -> Markup:
     """The section."""
     series = {
         one.name: read_series(one.shown.folder, PoolSample, "pool", _COLUMNS, comparison.duration)
@@ -63,19 +53,16 @@ def build(comparison: ComparisonReport, runs: Sequence[CandidateRuns], documents
         return section("packing", "Packing", "No run can be read.")
     content: list[Child] = []
     if choices:
-        shown = [Tab(name, _over_time(comparison, these, choices, documents)) for name, these in series.items()]
-        content += [
-            tag("div", picker("pool", "Nodes of", [pool_name(name) for name in choices]), class_="controls"),
-            tabs("packing", shown, group="candidate"),
-        ]
+        shown = []
+        for name, these in series.items():
+            options = {pool_name(pool): _over_time(comparison, these, pool, charts) for pool in choices}
+            shown.append(Tab(name, picker("pool", "Nodes of", options)))
+        content.append(tabs("packing", shown, group="candidate"))
     if len(sizes) > POOLS:
         content.append(
             tag("p", f"Of {len(sizes):,} node pools the {POOLS} with the most CPU are shown.", class_="note")
         )
-    content += [
-        _scatter(runs, pools, documents),
-        _pool_table(runs, comparison.currency, is_estimate=comparison.is_estimate),
-    ]
+    content.append(_pool_table(runs, comparison.currency, is_estimate=comparison.is_estimate))
     return section(
         "packing",
         "Packing",
@@ -88,49 +75,19 @@ def build(comparison: ComparisonReport, runs: Sequence[CandidateRuns], documents
 # ---- over time -----------------------------------------------------------------------------------------------------
 
 
-def _over_time(comparison: ComparisonReport, these: Series, choices: Sequence[str], documents: Documents) -> Child:
-    axis = TimeAxis(comparison.start, comparison.duration)
-    columns: dict[str, Floats] = {"time": axis.moments(these.times), "zero": np.zeros(len(these.times))}
-    for index, name in enumerate(choices):
-        for resource in _RESOURCES:
-            used, requested, stranded = (
-                _share(these, name, resource, part) for part in ("used", "requested", "stranded")
-            )
-            columns |= {
-                f"{resource}_used{index}": used,
-                f"{resource}_requested{index}": requested,
-                f"{resource}_stranded{index}": stranded,
-                f"{resource}_both{index}": requested + stranded,
-            }
-    data = source(columns)
-    figures, words = [], []
-    for resource in _RESOURCES:
-        made = axis.figure(1.0, share=True, y_range=Range1d(start=0, end=1.02))
-        made.yaxis.formatter = NumeralTickFormatter(format="0%")
-        for index in range(len(choices)):
-            choice = Choice("pool", index)
-            low, high = f"{resource}_requested{index}", f"{resource}_both{index}"
-            step_area(made, data, "zero", low, palette.REQUESTED, style="pale", choice=choice)
-            step_area(made, data, low, high, palette.STRANDED, style="hatch", choice=choice)
-            step_line(made, data, f"{resource}_used{index}", palette.USED, choice=choice)
-            line = step_line(made, data, low, palette.REQUESTED, choice=choice)
-            parts = ("requested", "used", "stranded")
-            hover(made, line, [(part, f"@{resource}_{part}{index}{{0.0%}}") for part in parts])
-        figures.append(made)
-        means = {part: _mean(these, choices[0], resource, part) for part in ("requested", "used", "stranded")}
-        words.append(
-            f"{pool_name(choices[0])}: on average {amount(means['requested'], 'share')} requested, "
-            f"{amount(means['used'], 'share')} used, {amount(means['stranded'], 'share')} stranded."
-        )
-    titles = [f"{resource.capitalize()} as a share of allocatable" for resource in ("CPU", "memory")]
-    titles[0] = "CPU as a share of allocatable"
-    places = documents.add(figures, [f"{title}: {said}" for title, said in zip(titles, words, strict=True)])
-    entries = legend(
-        key(palette.REQUESTED, "requested"),
-        key(palette.USED, "used", "line"),
-        key(palette.STRANDED, "stranded", "hatch"),
-    )
-    return [entries, *(panel(title, "", place, said) for title, place, said in zip(titles, places, words, strict=True))]
+def _over_time(comparison: ComparisonReport, these: Series, pool: str, charts: Charts) -> Child:
+    axis = clock(comparison.start, comparison.duration)
+    panels = []
+    for resource, title in (("cpu", "CPU"), ("memory", "Memory")):
+        curves = [
+            Curve(name=part, colour=colour, values=_share(these, pool, resource, part), style=style)
+            for part, colour, style in _PARTS
+        ]
+        chart = Chart(axis=axis, unit="share", times=these.times, series=curves, top=1.0)
+        means = [f"{amount(_mean(these, pool, resource, part), 'share')} {part}" for part, _, _ in _PARTS]
+        words = f"{pool_name(pool)}: on average {', '.join(means)}."
+        panels.append(charts.panel(f"{title} as a share of allocatable", chart, words, legend_of(chart)))
+    return panels
 
 
 def _column(these: Series, name: str, resource: str, part: str) -> Floats:
@@ -147,91 +104,6 @@ def _share(these: Series, name: str, resource: str, part: str) -> Floats:
     """A part of what is allocatable; nothing where there is no node."""
     whole = _column(these, name, resource, "allocatable")
     return np.divide(_column(these, name, resource, part), whole, out=np.full_like(whole, np.nan), where=whole > 0)
-
-
-# ---- single nodes --------------------------------------------------------------------------------------------------
-
-
-def _scatter(runs: Sequence[CandidateRuns], pools: Sequence[str], documents: Documents) -> Child:
-    """A dot for each node: the means of its requests, sized by its price."""
-    x_range, y_range = Range1d(start=0, end=1.03), Range1d(start=0, end=1.03)
-    dots = {one.name: _dots(one) for one in runs if one.shown is not None}
-    dearest = max((dot.price for these in dots.values() for dot in these), default=0.0)
-    figures, words, names = [], [], []
-    for name, these in dots.items():
-        if not these:
-            continue
-        made = plain(x_range=x_range, y_range=y_range, height=280)
-        made.xaxis.formatter = made.yaxis.formatter = NumeralTickFormatter(format="0%")
-        made.xaxis.axis_label, made.yaxis.axis_label = "CPU requested", "memory requested"
-        data = source(
-            {
-                "cpu": np.array([dot.cpu for dot in these]),
-                "memory": np.array([dot.memory for dot in these]),
-                "size": np.array([4 + 10 * (dot.price / dearest) ** 0.5 if dearest else 7 for dot in these]),
-                "price": np.array([dot.price for dot in these]),
-                "hours": np.array([dot.hours for dot in these]),
-                "node": [dot.node for dot in these],
-                "pool": [pool_name(dot.pool) for dot in these],
-                "colour": [
-                    palette.of_pool(pools.index(dot.pool)) if dot.pool in pools else palette.GREY for dot in these
-                ],
-            }
-        )
-        dot = made.scatter(
-            "cpu", "memory", size="size", source=data, fill_color="colour", fill_alpha=0.45, line_color="colour"
-        )
-        tips = [("node", "@node"), ("pool", "@pool"), ("cpu", "@cpu{0%}"), ("memory", "@memory{0%}"),
-                ("price per hour", "@price{0.000}"), ("hours", "@hours{0.0}")]  # fmt: skip
-        made.add_tools(HoverTool(renderers=[dot], tooltips=tips))
-        figures.append(made)
-        names.append(name)
-        low = sum(one.cpu < 0.5 and one.memory < 0.5 for one in these)
-        words.append(f"{len(these):,} nodes, {low:,} of them less than half full in both.")
-    if not figures:
-        return None
-    places = documents.add(figures, [f"Nodes of {name}: {said}" for name, said in zip(names, words, strict=True)])
-    grid = [panel(name, "", place, said) for name, place, said in zip(names, places, words, strict=True)]
-    entries = [key(palette.of_pool(index), pool_name(pool)) for index, pool in enumerate(pools)]
-    if any(dot.pool not in pools for these in dots.values() for dot in these):
-        entries.append(key(palette.GREY, "no pool, or another"))
-    limits = f" If there are more than {NODES:,} nodes, the longest-lived are shown." if _is_cut(dots, runs) else ""
-    return (
-        tag("h3", "Each node: mean requests over its lifetime"),
-        tag(
-            "p",
-            f"The larger the dot, the more expensive the node; the nearer the upper right, the fuller it was.{limits}",
-        ),
-        legend(*entries),
-        tag("div", grid, class_="grid"),
-    )
-
-
-def _is_cut(dots: dict[str, list[_Dot]], runs: Sequence[CandidateRuns]) -> bool:
-    return any(
-        one.shown is not None and len(one.shown.summary.cluster.packing) > len(dots[one.name])
-        for one in runs
-        if one.name in dots
-    )
-
-
-def _dots(one: CandidateRuns) -> list[_Dot]:
-    assert one.shown is not None
-    end = one.shown.summary.reached
-    lives = {row["node"]: row for row in records(one.shown.folder, NodeRecord)}
-    dots: list[_Dot] = []
-    for node in one.shown.summary.cluster.packing:
-        dots.append(_dot(node, lives.get(node.node, {}), end))
-    dots.sort(key=lambda dot: (-dot.hours, dot.node))
-    return dots[:NODES]
-
-
-def _dot(node: NodeReport, life: dict[str, str], end: float) -> _Dot:
-    since = number_of(life.get("ready", "")) or 0.0
-    until = number_of(life.get("ended", ""))
-    hours = ((end if until is None else until) - since) / 3600
-    price = number_of(life.get("price", "")) or 0.0
-    return _Dot(node.node, life.get("pool", ""), node.cpu.mean, node.memory.mean, price, max(hours, 0.0))
 
 
 # ---- pools ---------------------------------------------------------------------------------------------------------

@@ -3,16 +3,14 @@
 from __future__ import annotations
 
 from datetime import date
+from importlib.metadata import distribution
 from importlib.resources import files
-from typing import TYPE_CHECKING, Final
+from typing import Final
 
 from stowplan_scheduler import __version__
 
-from .markup import Markup, tag
-
-if TYPE_CHECKING:
-    from .charts import Charts
-    from .embedding import Documents
+from .charts import Charts
+from .markup import Child, Markup, tag
 
 _POLICY: Final = (
     "default-src 'none'; script-src 'unsafe-inline'; style-src 'unsafe-inline'; img-src data: blob:; font-src data:"
@@ -21,14 +19,9 @@ _POLICY: Final = (
 
 
 def page(
-    title: str,
-    subtitle: str,
-    sections: list[tuple[str, str, Markup]],
-    documents: Documents | None,
-    charts: Charts | None = None,
-    made: date | None = None,
+    title: str, subtitle: str, sections: list[tuple[str, str, Markup]], charts: Charts, made: date | None = None
 ) -> str:
-    """The HTML. sections: identity, title in the navigation, content. Without `charts`, it has no pictures."""
+    """The HTML. sections: identity, title in the navigation, content."""
     maker = f"Stowplan {__version__}" if made is None else f"Made on {made} by Stowplan {__version__}"
     links = [tag("a", name, href=f"#{identity}") for identity, name, _ in sections]
     schemes = (("auto", "Auto"), ("light", "Light"), ("dark", "Dark"))
@@ -46,7 +39,7 @@ def page(
         tag("meta", name="viewport", content="width=device-width, initial-scale=1"),
         tag("meta", name="color-scheme", content="light dark"),
         tag("title", title),
-        tag("style", Markup(asset("page.css")), Markup(asset("pictures.css")) if charts else None),
+        tag("style", Markup(asset("page.css")), Markup(asset("pictures.css"))),
     )
     body = tag(
         "body",
@@ -60,15 +53,23 @@ def page(
         tag("main", [content for _, _, content in sections], id="content"),
         tag("noscript", tag("p", "The figures need JavaScript; the tables do not.", class_="alert")),
         # These come before Bokeh, so that the top of the page does not wait for it.
-        [charts.script(), *map(_script, ("node_map.js", "advice.js", "charts.js"))] if charts else None,
-        documents.scripts() if documents else None,
-        _script("page.js"),
+        [_script(asset(name)) for name in ("node_map.js", "advice.js", "page.js")],
+        _chart_scripts(charts) if charts.added else None,
     )
     return f"<!DOCTYPE html>\n{tag('html', head, body, lang='en')}\n"
 
 
-def _script(name: str) -> Markup:
-    return Markup(f"<script>\n{asset(name)}\n</script>")
+def _chart_scripts(charts: Charts) -> Child:
+    """Return the charts' data, BokehJS with its API, and the scripts that draw the one with the other."""
+    # Importing the package would take longer than writing the page, so only its files are read.
+    bokeh = distribution("bokeh")
+    bundles = [bokeh.locate_file(f"bokeh/server/static/js/{name}.min.js") for name in ("bokeh", "bokeh-api")]
+    library = [_script(bundle.read_text(encoding="utf-8")) for bundle in bundles]
+    return [charts.script(), library, _script(asset("chart_figures.js")), _script(asset("charts.js"))]
+
+
+def _script(source: str) -> Markup:
+    return Markup(f"<script>\n{source}\n</script>")
 
 
 def asset(name: str) -> str:

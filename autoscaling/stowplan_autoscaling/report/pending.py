@@ -8,9 +8,6 @@ from math import floor, log10
 from typing import Final
 
 import numpy as np
-from bokeh.models import NumeralTickFormatter, Range1d
-from bokeh.models.annotations import Span
-from bokeh.plotting import figure
 
 from stowplan_autoscaling.answer.details import band_text, metrics_by_name
 from stowplan_autoscaling.judge.verdicts.statistics import FEW
@@ -21,11 +18,11 @@ from stowplan_autoscaling.runs.storage.comparison import ComparisonReport
 from stowplan_autoscaling.text.durations import seconds
 
 from . import palette
-from .embedding import Documents
-from .figures import hover_lines, plain, seconds_axis, source
+from .charts import Axis, Chart, Charts
 from .markup import Child, Markup, key, legend, table, tag
+from .overview import candidate_series
 from .runs import CandidateRuns
-from .sections import candidate_keys, panel, section
+from .sections import candidate_keys, section
 
 POINTS: Final = 240
 """Of a curve, at equal distances on the logarithmic axis."""
@@ -65,11 +62,10 @@ def build(
     comparison: ComparisonReport,
     runs: Sequence[CandidateRuns],
     pods: Mapping[str, Sequence[Pods]],
-    documents: Documents,
+    charts: Charts,
 ) -> Markup:
     """The section. pods: those of each candidate, by seed."""
-    figures: list[figure] = []
-    shown: list[tuple[Question, str]] = []
+    panels: list[Markup] = []
     limits: list[Child] = []
     for question in (PLACED, READY):
         waits = {
@@ -82,20 +78,15 @@ def build(
         if not found:
             continue
         goals = _limits(comparison, question)
-        figures.append(_figure(comparison, question, found, times, goals))
+        chart = _chart(comparison, found, times, [limit for _, limit in goals])
+        panels.append(charts.panel(question.title, chart, _words(found), note=question.start))
         limits += [f"{title} at most {seconds(limit)}" for title, limit in goals]
-        shown.append((question, _words(found)))
-    if not shown:
+    if not panels:
         is_read = any(one.runs for one in runs)
         return section("pending", "Pending", "No pod had to wait during the run." if is_read else "No run can be read.")
-    places = documents.add(figures, [f"{question.title}: {words}" for question, words in shown])
     entries = candidate_keys(comparison)
     if limits:
         entries.append(key(palette.GREY, ("limit: ", "; ".join(str(limit) for limit in limits)), "dashes"))
-    panels = [
-        panel(question.title, question.start, place, words)
-        for (question, words), place in zip(shown, places, strict=True)
-    ]
     band = "p5 to p95" if len(comparison.seeds) >= FEW else "min to max"
     return section(
         "pending",
@@ -143,44 +134,15 @@ def share_done(waits: Waits, times: Floats) -> Floats:
     return 1.0 - shares[np.searchsorted([step.seconds for step in steps], times, side="right")]
 
 
-def _figure(
-    comparison: ComparisonReport,
-    question: Question,
-    found: Mapping[str, Distribution],
-    times: Floats,
-    goals: Sequence[tuple[str, float]],
-) -> figure:
-    columns: dict[str, Floats] = {"seconds": times}
-    order = [one.name for one in comparison.candidates]
-    for name, one in found.items():
-        index = order.index(name)
-        columns |= {f"median{index}": one.median, f"low{index}": one.low, f"high{index}": one.high}
-    data = source(columns)
-    made = plain(
-        x_axis_type="log",
-        x_range=Range1d(start=float(times[0]), end=float(times[-1]), bounds="auto"),
-        y_range=Range1d(start=0, end=1.03),
-        height=260,
-    )
-    seconds_axis(made)
-    made.yaxis.formatter = NumeralTickFormatter(format="0%")
-    lines = []
+def _chart(
+    comparison: ComparisonReport, found: Mapping[str, Distribution], times: Floats, limits: Sequence[float]
+) -> Chart:
     colours = palette.of_candidates(comparison)
-    named = [name for name in found if colours[name] != palette.OTHERS]
-    for name in reversed(list(found)):
-        index, colour = order.index(name), colours[name]
-        if name in named:
-            low, high = f"low{index}", f"high{index}"
-            made.varea_step("seconds", low, high, source=data, step_mode="after", fill_color=colour, fill_alpha=0.18)
-        lines.append(made.step("seconds", f"median{index}", source=data, mode="after", line_color=colour, line_width=2))
-    for _, limit in goals:
-        made.add_layout(
-            Span(location=limit, dimension="height", line_color=palette.GREY, line_dash="dashed", line_width=1.5)
-        )
-    rows = [("within", "@seconds{0.[00]} s")]
-    rows += [(name, f"@median{order.index(name)}{{0.0%}}") for name in named]
-    hover_lines(made, lines[0], rows)
-    return made
+    series = [candidate_series(name, colours[name], one.median, one.low, one.high) for name, one in found.items()]
+    # The times span many powers of ten, so they are not rounded like a curve.
+    starts = times.tolist()
+    axis = Axis(kind="wait", start=starts[0], end=starts[-1])
+    return Chart(axis=axis, unit="share", times=starts, series=series, limits=limits, top=1.0, height=260)
 
 
 def _limits(comparison: ComparisonReport, question: Question) -> list[tuple[str, float]]:

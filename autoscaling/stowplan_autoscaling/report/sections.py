@@ -1,8 +1,8 @@
-"""The parts that all sections of the page are made of: sections, panels, tabs, pickers."""
+"""The parts that all sections of the page are made of: sections, tabs, pickers."""
 
 from __future__ import annotations
 
-from collections.abc import Callable, Sequence
+from collections.abc import Callable, Mapping, Sequence
 from typing import Final, NamedTuple
 
 from stowplan_autoscaling.runs.storage.comparison import CandidateReport, ComparisonReport
@@ -41,14 +41,6 @@ def section(identity: str, title: str, lead: Child, *content: Child) -> Markup:
     body: Child = [tag("p", lead, class_="lead"), content]
     body = tag("details", tag("summary", heading), body, class_="fold") if identity in _FOLDED else [heading, body]
     return tag("section", body, id=identity, aria_labelledby=f"{identity}-title")
-
-
-def panel(title: Child, unit: str, place: Child, words: Child, legend: Child = None, control: Child = None) -> Markup:
-    """A figure with its title, what can be chosen for it, its legend, and what it shows in words."""
-    heading: Child = tag("h3", title, tag("span", f" {unit}", class_="unit") if unit else None)
-    if control:
-        heading = tag("div", heading, control, class_="heading")
-    return tag("figure", heading, legend, place, tag("figcaption", words), class_="panel")
 
 
 def tabs(identity: str, shown: Sequence[Tab], *, group: str) -> Markup:
@@ -103,25 +95,16 @@ def candidate_keys(comparison: ComparisonReport) -> list[Markup]:
     return named + [key(palette.OTHERS, f"{others} ranked lower", "line")] * bool(others)
 
 
-def picker(name: str, title: str, options: Sequence[str]) -> Markup | None:
-    """A choice of what figures show; none where there is nothing to choose."""
+def picker(name: str, title: str, options: Mapping[str, Child]) -> Child:
+    """Return a list to choose from, and the contents, of which the chosen one shows.
+
+    Paper has no list, so each content must say which option it is.
+    """
     if len(options) < 2:
-        return None
-    choices = [tag("option", option, value=str(index)) for index, option in enumerate(options)]
-    return tag("label", f"{title} ", tag("select", choices, data_picker=name), class_="picker")
-
-
-def time_buttons() -> Markup:
-    """Zoom and pan by keyboard, for all figures over time."""
-    actions = (
-        ("in", "+", "Zoom in"),
-        ("out", "−", "Zoom out"),
-        ("back", "◀", "Earlier"),
-        ("on", "▶", "Later"),
-        ("all", "All", "Show the whole run"),
-    )
-    buttons = [
-        tag("button", sign, type="button", data_time=action, aria_label=title, title=title)
-        for action, sign, title in actions
+        return list(options.values())
+    entries = [tag("option", label, value=str(index)) for index, label in enumerate(options)]
+    control = tag("label", f"{title} ", tag("select", entries, data_picker=name), class_="picker")
+    contents = [
+        tag("div", content, class_="option", hidden=index > 0) for index, content in enumerate(options.values())
     ]
-    return tag("span", buttons, class_="buttons", role="group", aria_label="Time shown")
+    return tag("div", tag("div", control, class_="controls"), contents, class_="options")

@@ -3,15 +3,12 @@
 from __future__ import annotations
 
 from stowplan_autoscaling.experiment.peak.levels import HOUR, TWO_WEEKS
-from stowplan_autoscaling.kernel import SECOND
 from stowplan_autoscaling.runs.storage.comparison import ComparisonReport
 from stowplan_autoscaling.spec.errors import some_of
-from stowplan_scheduler.timestamps import format_time
 
 from . import palette
-from .charts import Chart, Charts, Series
-from .markup import Markup, key, legend
-from .sections import panel
+from .charts import Axis, Chart, Charts, Series, legend_of
+from .markup import Markup
 
 
 def build(comparison: ComparisonReport, charts: Charts) -> Markup | None:
@@ -31,10 +28,9 @@ def build(comparison: ComparisonReport, charts: Charts) -> Markup | None:
     for name, colour in colours.items():
         values = [cores if part == name else None for part, cores in zip(parts, peak.cores, strict=True)]
         if any(values):
-            areas.append(Series(name=name, colour=colour, values=values))
-    top = max(filter(None, peak.cores))
-    chart = Chart(start=format_time(start * SECOND), seconds=TWO_WEEKS, top=top, unit="cores", areas=areas)
+            areas.append(Series(name=name, colour=colour, values=values, style="area"))
+    axis = Axis(kind="clock", start=0, end=TWO_WEEKS, origin=start)
+    chart = Chart(axis=axis, unit="cores", series=areas, height=110)
     subject = some_of(peak.workloads) if peak.workloads else "the workloads"
     words = f"The highest CPU of {subject} in each hour. Times are UTC."
-    keys = legend([key(area.colour, area.name, "area") for area in areas])
-    return panel("The last two weeks", "cores", charts.add(chart, words, is_small=True), words, keys)
+    return charts.panel("The last two weeks", chart, words, legend_of(chart))

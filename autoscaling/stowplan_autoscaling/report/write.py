@@ -51,16 +51,13 @@ def render(
         from .first_answer import first_answer_page
 
         return first_answer_page(comparison, folder, advice, made, steps)
-    charts = Charts()
-    if not comparison.seeds and (chart := weeks.build(comparison, charts)) is not None:
-        sections = [
-            ("verdict", "Verdict", answer_section("verdict", steps.answer_of(comparison, with_costs=True), chart=chart))
-        ]
-        return page("What would the change do?", "Decided without a replay of the window", sections, None, charts)
     if not comparison.seeds:
-        sections = [("verdict", "Verdict", answer_section("verdict", steps.answer_of(comparison, with_costs=True)))]
-        return page("What would the change do?", "Decided without a simulation", sections, None, made=made)
-    # Importing Bokeh takes longer than all of a review without runs.
+        charts = Charts()
+        chart = weeks.build(comparison, charts)
+        verdict = answer_section("verdict", steps.answer_of(comparison, with_costs=True), chart=chart)
+        subtitle = "Decided without a simulation" if chart is None else "Decided without a replay of the window"
+        return page("What would the change do?", subtitle, [("verdict", "Verdict", verdict)], charts, made)
+    # A page without runs need not import the sections about them.
     from .comparison import page_of
 
     return page_of(comparison, folder, advice, drills, made, steps)

@@ -5,20 +5,22 @@ from __future__ import annotations
 import time
 from collections.abc import Callable, Generator
 from contextlib import contextmanager
-from typing import TYPE_CHECKING, Any
+from typing import TYPE_CHECKING, Any, NamedTuple
 
 import pytest
 
 from .conftest import Written
 
 if TYPE_CHECKING:
-    from playwright.sync_api import Browser, Page
+    from playwright.sync_api import Browser, Locator, Page
 
 WIDE, NARROW = 1280, 390
 # A busy machine is no failure.
 PATIENCE_SECONDS = 120
 UNDRAWN = """() => Array.from(document.querySelectorAll('.plot'))
   .filter(place => place.offsetParent !== null && !place.classList.contains('drawn')).length"""
+AXIS = """(place, name) => { const {plot} = drawnCharts.get(place), {start, end} = plot[`${name}_range`];
+  return [start, end, Array.from(plot[`${name}axes`][0].major_label_overrides.values())]; }"""
 
 
 def eventually(page: Page, expression: str, holds: Callable[[Any], bool]) -> None:
@@ -31,14 +33,17 @@ def eventually(page: Page, expression: str, holds: Callable[[Any], bool]) -> Non
     pytest.fail(f"never held of {expression}: {page.evaluate(expression)}")
 
 
-@contextmanager
-def timers_paused(page: Page) -> Generator[None]:
-    """Hold back the timers that the page sets, so that the time between two input events makes no difference."""
-    page.clock.install(time=0)
-    # The clock runs until it is paused, and cannot be set back.
-    page.clock.pause_at(PATIENCE_SECONDS)
-    yield
-    page.clock.resume()
+class ShownAxis(NamedTuple):
+    """The part of a chart's axis that is shown, and the labels that the page has set on it."""
+
+    start: float
+    end: float
+    labels: list[str]
+
+
+def axis_of(place: Locator, name: str) -> ShownAxis:
+    """Return the axis x or y of a chart that is drawn."""
+    return ShownAxis(*place.evaluate(AXIS, name))
 
 
 class Watched:
@@ -57,13 +62,7 @@ class Watched:
             self.complaints.append(text)
 
     def read(self) -> None:
-        """Down to the end, until every figure on the way is drawn."""
-        for section in self.page.query_selector_all("main > section"):
-            section.scroll_into_view_if_needed()
-            places = section.query_selector_all(".plot")
-            for place in places:
-                if place.is_visible():
-                    place.scroll_into_view_if_needed()
+        """Wait until every chart that is not hidden is drawn."""
         eventually(self.page, UNDRAWN, lambda left: left == 0)
 
 
@@ -81,6 +80,6 @@ def opened(
     if unfold:
         watched.page.evaluate("document.querySelectorAll('.fold').forEach(fold => { fold.open = true; })")
     yield watched
-    assert watched.complaints == []
+    assert watched.complaints == [], watched.complaints
     assert watched.requests == [shop.page.as_uri()]
     context.close()

@@ -12,7 +12,7 @@ from stowplan_autoscaling.tuning.result import SCHEMA, ContainerAdvice, Edit, Po
 from stowplan_autoscaling.tuning.usage import Curve, cpu_use
 
 from .conftest import HOSTILE, Written
-from .opened_pages import NARROW, WIDE, opened
+from .opened_pages import NARROW, WIDE, axis_of, opened
 
 MIB = 2**20
 
@@ -47,7 +47,7 @@ def write(folder, *, has_curves=True):
         (folder / CURVES_FILE).write_bytes(msgspec.json.encode({"Deployment shop/web": curves}))
     charts = Charts()
     section = advice_section(report, folder, charts)
-    (folder / "report.html").write_text(page("shop", "", [("advice", "Advice", section)], None, charts))
+    (folder / "report.html").write_text(page("shop", "", [("advice", "Advice", section)], charts))
     return Written(None, folder, folder / "report.html")
 
 
@@ -69,11 +69,13 @@ def test_the_advice_has_its_charts_and_can_be_sorted_and_filtered(browser, tmp_p
     with opened(browser, write(tmp_path), width=width) as watched:
         page = watched.page
         rows = page.locator("#advice-table tbody tr:not([hidden])")
-        rows.first.locator("svg").nth(2).wait_for()
-        cpu, memory, replicas = rows.first.locator(".chart").all()
-        assert cpu.locator("text.level").all_text_contents() == ["limit 2", "now 1800m", "advised 570m"]
-        assert memory.locator("text.level").all_text_contents() == ["now 512Mi"]
-        assert replicas.locator("path.line").count() == 2
+        watched.read()
+        cpu, memory, replicas = rows.first.locator(".plot").all()
+        assert axis_of(cpu, "y").labels == ["limit 2", "now 1800m", "advised 570m"]
+        assert axis_of(cpu, "x").labels[-2:] == ["\N{MINUS SIGN}1 d", "0 s"]
+        assert axis_of(memory, "y").labels == ["now 512Mi"]
+        replicas.hover(position={"x": 70, "y": 30})
+        assert replicas.locator(".tip").inner_text().splitlines()[1:] == ["now: 8 ready", "advised: 6 ready"]
         assert "10.0 → 7.0" in rows.first.inner_text()
         assert rows.count() == 10
         page.get_by_role("button", name="Show more").click()

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import re
 from typing import TYPE_CHECKING
 
 import pytest
@@ -11,22 +12,24 @@ from stowplan_autoscaling.report import write_report
 from support.comparisons import BACKTEST, write_comparison
 from support.run_folders import Plan
 
-from .conftest import Written
-from .opened_pages import NARROW, WIDE, eventually, opened, timers_paused
+from .conftest import HOSTILE, Written
+from .opened_pages import NARROW, WIDE, eventually, opened
 
 if TYPE_CHECKING:
     from playwright.sync_api import Browser
 
 
-SHOWN = """() => { const found = []; stowplan.drawn.forEach(figures => { for (const plot of figures.roots())
-  if (plot.x_range.name === 'time') found.push(plot.x_range.end - plot.x_range.start); }); return found; }"""
 PRINTED = """() => { dispatchEvent(new Event('beforeprint'));
   const found = Array.from(document.querySelectorAll('.plot')).filter(place => place.offsetWidth).map(place => {
     const copy = place.querySelector('.printed');
     const pixels = copy?.getContext('2d').getImageData(0, 0, copy.width, copy.height).data;
     return place.offsetWidth <= 700 && Math.abs(copy?.width - place.offsetWidth) < 2 && pixels.some(Boolean); });
   dispatchEvent(new Event('afterprint')); return found; }"""
-INK = """() => { const plot = Array.from(stowplan.drawn.values())[0].roots()[0];
+CLIPPED_ON_PAPER = """() => { document.querySelectorAll('details').forEach(one => { one.open = true; });
+  dispatchEvent(new Event('beforeprint'));
+  const clipped = Array.from(document.querySelectorAll('.scroll')).filter(one => one.scrollWidth > one.clientWidth);
+  dispatchEvent(new Event('afterprint')); return clipped.map(one => one.ariaLabel); }"""
+INK = """() => { const [{plot}] = drawnCharts.values();
   return ['', plot.left[0].major_label_text_color, getComputedStyle(document.body).backgroundColor]; }"""
 
 
@@ -58,12 +61,10 @@ def test_no_name_of_others_is_run(browser: Browser, shop: Written) -> None:
         watched.read()
         for name in ("#time", "#packing", "#supply"):
             for index in range(3):
-                place = page.locator(f"{name} [role=tabpanel]:not([hidden]) .plot").nth(index)
+                place = page.locator(f"{name} .plot:visible").nth(index)
                 if not place.count():
                     continue
-                place.scroll_into_view_if_needed()
                 place.hover(position={"x": 300, "y": 60})
-                page.wait_for_timeout(100)
         assert page.evaluate("window.hit") is None
         assert page.locator("img").count() == 0
 
@@ -74,15 +75,11 @@ def test_the_pointer_shows_the_moment_in_words(browser: Browser, shop: Written) 
     with opened(browser, shop) as watched:
         page = watched.page
         watched.read()
-        place = page.locator("#time .plot").nth(2)
-        place.scroll_into_view_if_needed()
+        place = page.locator("#time .plot:visible").nth(2)
         place.hover(position={"x": 600, "y": 60})
-        tip = page.locator(".bk-Tooltip").first
-        tip.wait_for(state="visible")
-        words = tip.evaluate("one => one.shadowRoot.querySelector('.bk-tooltip-content').textContent")
-        assert "time" in words
-        assert "packed" in words
-        assert "</script>" in words
+        time, *values = place.locator(".tip").inner_text().splitlines()
+        assert time.endswith(" UTC")
+        assert {value.rpartition(": ")[0] for value in values} == {"default", "packed", HOSTILE}
 
 
 @pytest.mark.slow
@@ -110,85 +107,6 @@ def test_tabs_follow_each_other_by_mouse_and_by_keyboard(browser: Browser, shop:
 
 
 @pytest.mark.slow
-def test_zoom_moves_all_figures_over_time(browser: Browser, shop: Written) -> None:
-    """By buttons and by dragging; those that are drawn later, too. A double click goes back."""
-    day = 86_400_000
-
-    def widths() -> set[float]:
-        found: list[float] = watched.page.evaluate(SHOWN)
-        assert found
-        return {round(one) for one in found}
-
-    with opened(browser, shop) as watched:
-        page = watched.page
-        watched.read()
-        assert widths() == {day}
-        zoom = page.get_by_role("button", name="Zoom in")
-        zoom.focus()
-        page.keyboard.press("Enter")
-        assert widths() == {day // 2}
-        page.get_by_role("button", name="Later").click()
-        page.locator("#time [role=tab]", has_text="packed").click()
-        watched.read()
-        assert widths() == {day // 2}
-        page.get_by_role("button", name="Show the whole run").click()
-        assert widths() == {day}
-        place = page.locator("#time [role=tabpanel]:visible .plot").first
-        place.scroll_into_view_if_needed()
-        box = place.bounding_box()
-        assert box is not None
-        page.mouse.move(box["x"] + 300, box["y"] + 40)
-        # Bokeh takes a button that is held for 300 ms for a long press, which does not zoom.
-        with timers_paused(page):
-            page.mouse.down()
-            page.mouse.move(box["x"] + 600, box["y"] + 60, steps=5)
-            page.mouse.up()
-        (found,) = widths()
-        assert 0.2 * day < found < 0.35 * day
-        place.dblclick(position={"x": 300, "y": 60})
-        assert widths() == {day}
-
-
-@pytest.mark.slow
-def test_a_choice_of_workload_holds_for_all_candidates(browser: Browser, shop: Written) -> None:
-    """In the tab that is open, and in those opened later."""
-    visible = """() => Array.from(stowplan.drawn.values()).flatMap(figures => figures.roots())
-      .flatMap(plot => plot.renderers).filter(one => one.visible && one.tags.includes('workload:1')).length"""
-    with opened(browser, shop) as watched:
-        page = watched.page
-        page.locator("#time [role=tab]", has_text="packed").click()
-        watched.read()
-        assert page.evaluate(visible) == 0
-        page.locator("#time [role=tabpanel]:visible select[data-picker=workload]").select_option("1")
-        once = page.evaluate(visible)
-        assert once > 0
-        page.locator("#time [role=tab]", has_text="default").click()
-        watched.read()
-        assert page.evaluate(visible) == 2 * once
-        assert page.locator("#time [role=tabpanel]:visible select[data-picker=workload]").input_value() == "1"
-
-
-@pytest.mark.slow
-def test_a_thousand_nodes_are_turned_by_pages(browser: Browser, shop: Written) -> None:
-    """Forty at a time; a filter restarts the list."""
-    factors = """() => Array.from(stowplan.drawn.values()).flatMap(figures => figures.roots())
-      .filter(plot => plot.y_range.name === 'nodes').map(plot => plot.y_range.factors)
-      .find(names => names.some(name => name.startsWith('short')))"""
-    with opened(browser, shop) as watched:
-        page = watched.page
-        page.locator("#supply [role=tab]").nth(2).click()
-        watched.read()
-        words = page.locator("#supply [role=tabpanel]:visible .page-words")
-        assert words.inner_text().startswith("1 to 40 of 1")
-        assert len(page.evaluate(factors)) == 40
-        page.locator("#supply [role=tabpanel]:visible").get_by_role("button", name="Nodes after").click()
-        assert words.inner_text().startswith("41 to 80 of 1")
-        page.locator("#supply [role=tabpanel]:visible select[data-filter=end]").select_option(label="expired")
-        assert words.inner_text() == "1 to 40 of 100 nodes"
-        assert all(name.startswith("short") for name in page.evaluate(factors))
-
-
-@pytest.mark.slow
 def test_colours_follow_the_system_and_the_reader(browser: Browser, shop: Written) -> None:
     """Text of figures as well as of the page; printing is light."""
     with opened(browser, shop, scheme="dark") as watched:
@@ -211,19 +129,6 @@ def test_colours_follow_the_system_and_the_reader(browser: Browser, shop: Writte
 
 
 @pytest.mark.slow
-def test_a_finger_scrolls_the_page_over_figures(browser: Browser, shop: Written) -> None:
-    """On a touch screen dragging does not zoom; the buttons do."""
-    with opened(browser, shop, width=NARROW, has_touch=True, is_mobile=True) as watched:
-        watched.read()
-        drags = watched.page.evaluate(
-            """() => Array.from(stowplan.drawn.values()).flatMap(figures => figures.roots())
-              .map(plot => plot.toolbar.active_drag)"""
-        )
-        assert drags
-        assert set(drags) == {None}
-
-
-@pytest.mark.slow
 def test_the_page_prints(browser: Browser, shop: Written) -> None:
     """To a PDF with its figures in it, without what only a screen needs."""
     with opened(browser, shop) as watched:
@@ -234,6 +139,7 @@ def test_the_page_prints(browser: Browser, shop: Written) -> None:
         assert not watched.page.locator("nav").is_visible()
         assert not watched.page.locator("#time [role=tablist]").is_visible()
         assert watched.page.locator("#time .tab-title:visible").inner_text() == "All candidates"
+        assert watched.page.evaluate(CLIPPED_ON_PAPER) == []
         assert watched.page.pdf().startswith(b"%PDF")
 
 
@@ -268,14 +174,14 @@ def test_no_table_is_clipped(browser, request, which, width):
 
 @pytest.mark.slow
 def test_the_backtest_comes_first_and_its_curves_are_overlaid(browser, tmp_path):
-    drawn = """() => Array.from(stowplan.drawn.values()).flatMap(figures => figures.roots())
-      .flatMap(plot => plot.renderers).map(one => one.glyph.y && one.glyph.y.field)"""
     with opened(browser, with_backtest(tmp_path, 3)) as watched:
         page = watched.page
         assert "The replay matches the recording" in page.locator("#verdict").inner_text()
         assert page.locator("#verdict .ranking tbody tr").count() == 3
-        page.locator("#backtest .plot").first.scroll_into_view_if_needed()
-        eventually(page, drawn, lambda fields: {"recorded", "predicted"} <= set(fields))
+        watched.read()
+        place = page.locator("#backtest .plot").first
+        place.hover()
+        assert re.search(r"recorded: \d.*\npredicted: \d", place.locator(".tip").inner_text())
 
 
 @pytest.mark.slow

@@ -6,7 +6,7 @@ from pathlib import Path
 
 import numpy as np
 
-from stowplan_autoscaling.report.curves import Series, largest, read_series, spent, thinned
+from stowplan_autoscaling.report.curves import Series, largest, read_series, thinned
 from stowplan_autoscaling.results import PoolSample, ServiceSample
 from stowplan_autoscaling.results.records import header
 
@@ -81,12 +81,6 @@ def test_a_table_that_is_not_there_has_no_points(tmp_path: Path) -> None:
 def test_the_largest_come_first_and_equals_by_name() -> None:
     """So that a page is the same each time."""
     assert largest({"b": 1, "a": 1, "c": 2, "d": 0}, 3) == ("c", "a", "b")
-
-
-def test_a_rate_per_hour_adds_up_until_the_next_sample() -> None:
-    """Half an hour at 2, then half an hour at 4."""
-    found = spent(np.array([0.0, 1800.0, 3600.0]), np.array([2.0, 4.0, 100.0]))
-    assert found.tolist() == [0, 1, 3]
 
 
 def write(path: Path, names: list[str], rows: list[str]) -> None:

@@ -6,7 +6,7 @@ import numpy as np
 import pytest
 from msgspec.structs import replace
 
-from stowplan_autoscaling.report.embedding import Documents
+from stowplan_autoscaling.report.charts import Charts
 from stowplan_autoscaling.report.pending import POINTS, build, distributions, share_done
 from stowplan_autoscaling.report.runs import load_runs
 from stowplan_autoscaling.runs.measures.pods import PARTS, Pods, Waits, joined, read_pods
@@ -63,7 +63,7 @@ def test_the_note_says_which_band_it_is(shop: Written, seeds: int, band: str) ->
     comparison = replace(shop.comparison, seeds=tuple(range(seeds)))
     runs = load_runs(shop.comparison, shop.folder)[:1]
     pods = {one.name: [read_pods(run.folder) for run in one.runs] for one in runs}
-    assert f"shaded areas span {band}." in build(comparison, runs, pods, Documents())
+    assert f"shaded areas span {band}." in build(comparison, runs, pods, Charts())
 
 
 def test_the_axis_spans_what_there_is() -> None:

@@ -148,9 +148,10 @@ def test_the_cost_over_time_adds_up_and_the_unallocated_room_can_be_shared_out(b
     assert means == pytest.approx(monthly, rel=0.01)
     with opened(browser, example) as watched:
         page = watched.page
-        page.locator("#costs .chart").hover()
-        assert "(unallocated): " in page.locator("#costs .tip").inner_text()
-        assert page.locator("#costs path.area").count() == 3
+        watched.read()
+        page.locator("#costs .plot").hover()
+        lines = page.locator("#costs .tip").inner_text().splitlines()
+        assert [line.partition(": ")[0] for line in lines[1:]] == ["bookshop", "images", "(unallocated)"]
         assert page.locator("th", has_text=re.compile("^namespace$")).count() == 1
         page.locator(".share-out").check()
         costs = page.locator("[aria-label='By namespace'] tbody td:nth-child(2)").all_inner_texts()

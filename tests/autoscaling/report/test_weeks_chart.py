@@ -3,7 +3,7 @@
 from types import SimpleNamespace
 
 from stowplan_autoscaling.report import weeks
-from stowplan_autoscaling.report.markup import Markup
+from stowplan_autoscaling.report.charts import Charts
 from stowplan_autoscaling.results.usual_peak import ReplayedPeak, UsualPeak
 from support.weeks import DAY, END, HOUR
 
@@ -11,13 +11,9 @@ from support.weeks import DAY, END, HOUR
 def test_the_window_and_the_peak_are_marked_at_their_hours():
     replayed = ReplayedPeak(at=END - 14 * DAY + 100 * HOUR)
     peak = UsualPeak(window_start=END - DAY, window_end=END, replayed=(replayed,), cores=(1.0,) * 336)
-    hours = {}
-
-    def add(chart, *_, **__):
-        for area in chart.areas:
-            hours[area.name] = [hour for hour, cores in enumerate(area.values) if cores]
-        return Markup("")
-
-    weeks.build(SimpleNamespace(usual_peak=peak), SimpleNamespace(add=add))
+    charts = Charts()
+    weeks.build(SimpleNamespace(usual_peak=peak), charts)
+    (chart,) = charts.added
+    hours = {area.name: [hour for hour, cores in enumerate(area.values) if cores] for area in chart.series}
     assert hours["The usual peak"] == [99, 100]
     assert hours["The window"] == list(range(312, 336))

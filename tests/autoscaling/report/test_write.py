@@ -12,7 +12,6 @@ import msgspec
 import pytest
 
 from stowplan_autoscaling.report import write_report
-from stowplan_autoscaling.report.embedding import renumbered
 from stowplan_autoscaling.report.runs import shown_seed
 from stowplan_autoscaling.report.timeline import WORKLOADS
 from stowplan_autoscaling.results import report_bytes
@@ -27,12 +26,11 @@ MEGABYTE = 2**20
 AGAIN = """
 import sys
 from pathlib import Path
-from bokeh.plotting import figure
 from stowplan_autoscaling.experiment.comparison import read_comparison
 from stowplan_autoscaling.report import write_report
-figure()  # numbers of Bokeh's models have been used before
 folder, page = sys.argv[1:]
 write_report(read_comparison(Path(folder, "comparison.json").read_bytes()), folder, page)
+assert "bokeh" not in sys.modules
 """
 
 
@@ -119,13 +117,13 @@ def test_names_of_others_are_text(page: Page) -> None:
     assert not [attributes for name, attributes in page.tags if name == "img" or "onerror" in attributes]
     scripts = [attributes for name, attributes in page.tags if name == "script"]
     figures = [attributes for attributes in scripts if "id" in attributes]
-    # Bokeh's script, its log level, that of the page, and those of its three kinds of picture.
-    assert len(scripts) - len(figures) == 6
+    # Bokeh's two bundles, and the five scripts of the folder assets.
+    assert len(scripts) - len(figures) == 7
 
 
 def test_every_figure_says_in_words_what_it_shows(page: Page) -> None:
     """For those who do not see it."""
-    figures = [attributes for _, attributes in page.tags if "data-figures" in attributes]
+    figures = [attributes for _, attributes in page.tags if "data-chart" in attributes]
     assert len(figures) > 20
     for figure in figures:
         assert figure["role"] == "img"
@@ -159,20 +157,13 @@ def test_the_page_stays_small(shop: Written) -> None:
 
 @pytest.mark.slow
 def test_the_same_comparison_gives_the_same_bytes(shop: Written, tmp_path: Path) -> None:
-    """In another process, with other hashes, and after other figures."""
+    """In another process with other hashes, which does not import Bokeh."""
     (shop.folder / "comparison.json").write_bytes(report_bytes(shop.comparison))
     again = tmp_path / "again.html"
     subprocess.run(
         [sys.executable, "-c", AGAIN, str(shop.folder), str(again)], check=True, env=environment(PYTHONHASHSEED="12345")
     )
     assert again.read_bytes() == shop.page.read_bytes()
-
-
-def test_models_are_numbered_as_they_come() -> None:
-    """Whatever Bokeh called them."""
-    shown, names = renumbered({"roots": [{"id": "p9", "a": {"id": "p7"}}, {"id": "p9"}], "text": ["p9"]})
-    assert shown == {"roots": [{"id": "m1", "a": {"id": "m2"}}, {"id": "m1"}], "text": ["p9"]}
-    assert names == {"p9": "m1", "p7": "m2"}
 
 
 def test_a_comparison_without_any_run_still_has_its_page(tmp_path: Path) -> None:
@@ -236,14 +227,3 @@ def test_the_run_that_is_shown_has_the_median_cost_of_the_baseline(shop: Written
     assert shown_seed(shop.comparison, {**present, "packed": ()}) is None
     middle = sorted((value, seed) for value, seed in zip(cost, (1, 2, 3), strict=True) if value is not None)[1][1]
     assert shown_seed(shop.comparison, dict.fromkeys(present, (1, 2, 3))) == middle
-
-
-def test_nothing_but_the_report_needs_bokeh(repository: Path) -> None:
-    """So that runs, and commands that draw nothing, start without it."""
-    importing = {
-        path.relative_to(repository).parts[:3]
-        for folder in ("scheduler", "autoscaling", "operator")
-        for path in (repository / folder).rglob("*.py")
-        if re.search(r"^\s*(import|from) bokeh\b", path.read_text(encoding="utf-8"), re.MULTILINE)
-    }
-    assert importing == {("autoscaling", "stowplan_autoscaling", "report")}

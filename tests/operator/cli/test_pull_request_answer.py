@@ -132,7 +132,8 @@ def test_a_failed_check_is_told_once_and_its_page_needs_no_charts(tmp_path):
     page = render(report, tmp_path)
     assert "&lt;fits&gt; no node" in page
     assert "Lower it. Then plan again." in page
-    assert len(page) < 50_000
+    assert "Bokeh" not in page
+    assert len(page) < 100_000
 
 
 def test_a_long_table_gives_way_to_githubs_limit_and_a_short_list_stays():

@@ -154,13 +154,13 @@ def test_missing_requests_and_an_unrendered_kustomization_are_named(tmp_path):
 
 @pytest.mark.slow
 def test_a_report_that_cannot_be_written_leaves_the_exit_code_of_the_gate(tmp_path, monkeypatch):
-    def without_home(*_, **__):
-        raise RuntimeError("Could not determine home directory.")
+    def disk_full(*_, **__):
+        raise OSError("No space left on device")
 
-    monkeypatch.setattr("stowplan_autoscaling.report.write.render", without_home)
+    monkeypatch.setattr("stowplan_autoscaling.report.write.render", disk_full)
     change = "--set=hpa/web:min=6", "--max-cost-increase=10%"
     result = invoke("plan", "--snapshot", EXAMPLE, *change, "--seeds=1", "-j1", "--results", tmp_path, code=3)
-    assert "the report could not be written: Could not determine home" in result.stderr
+    assert "the report could not be written: No space left" in result.stderr
 
 
 def write_manifests(path, limit="1Gi", sidecars=(), *, has_cron_job=True, **cron_job):

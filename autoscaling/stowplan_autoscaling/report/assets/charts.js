@@ -1,115 +1,149 @@
-// Small charts over time, as SVG: stacked areas, lines and levels. report/charts.py describes their data.
+// Draws the charts when they come into view, and lets a mouse, a finger or the keyboard zoom and read all of them alike.
 "use strict";
-(function () {
-  const data = document.getElementById("chart-data");
-  if (!data) return;
-  const charts = JSON.parse(data.textContent);
-  const LINE = 12; // the height of a label, in pixels
+const drawnCharts = (function () {
+  const charts = JSON.parse(document.getElementById("chart-data").textContent);
+  const drawn = new Map(); // place -> {chart, plot, view}
+  const parts = new Map(); // axis as JSON -> the ends of its part that is shown, as shares of its length
+  const WHOLE = [0, 1];
+  const LEAST_DRAG = 8; // pixels
+  const LEAST_SECONDS = 10;
+  const LEAST_SHARE = 0.01;
 
-  function shape(parent, name, attributes, text) {
-    const made = document.createElementNS("http://www.w3.org/2000/svg", name);
-    for (const [key, value] of Object.entries(attributes)) made.setAttribute(key, value);
-    if (text !== undefined) made.textContent = text;
-    return parent.appendChild(made);
+  // ---- zooming ----------------------------------------------------------------------------------------------------
+
+  const axisKey = chart => JSON.stringify(chart.axis);
+  const partOf = chart => parts.get(axisKey(chart)) ?? WHOLE;
+
+  // Zooms all charts with this axis. `from` and `to` are shares of the part that is shown, and may lie outside of it.
+  function zoom(chart, from, to) {
+    const {kind, start, end} = chart.axis;
+    const [left, right] = partOf(chart);
+    const least = kind === "clock" || kind === "duration" ? LEAST_SECONDS / (end - start) : LEAST_SHARE;
+    const size = Math.min(Math.max((to - from) * (right - left), least), 1);
+    const middle = left + (from + to) / 2 * (right - left);
+    const first = Math.min(Math.max(middle - size / 2, 0), 1 - size);
+    parts.set(axisKey(chart), [first, first + size]);
+    for (const other of drawn.values()) {
+      if (axisKey(other.chart) === axisKey(chart)) figures.showPart(other.chart, other.plot, partOf(chart));
+    }
   }
 
-  function hatching(svg, id, colour) {
-    const pattern = shape(svg, "pattern", {id, width: 6, height: 6, patternUnits: "userSpaceOnUse", patternTransform: "rotate(45)"});
-    shape(pattern, "path", {d: "M3,0V6", stroke: colour});
-    return `url(#${id})`;
+  const ALL = [-Number.MAX_SAFE_INTEGER, Number.MAX_SAFE_INTEGER];
+  const ACTIONS = [
+    {sign: "+", title: "Zoom in (+)", keys: ["+", "="], part: [0.25, 0.75]},
+    {sign: "−", title: "Zoom out (−)", keys: ["-"], part: [-0.5, 1.5]},
+    {sign: "←", title: "Move left (←)", keys: ["ArrowLeft"], part: [-0.5, 0.5]},
+    {sign: "→", title: "Move right (→)", keys: ["ArrowRight"], part: [0.5, 1.5]},
+    {sign: "All", title: "Show all (Esc)", keys: ["Escape"], part: ALL},
+  ];
+
+  function append(parent, name, properties) {
+    return parent.appendChild(Object.assign(document.createElement(name), properties));
   }
 
-  function number(value) {
-    return value.toLocaleString("en-US", Math.abs(value) >= 100 ? {maximumFractionDigits: 0} : {maximumSignificantDigits: 3});
-  }
-
-  function roundStep(most) {
-    const power = 10 ** Math.floor(Math.log10(most));
-    return power * [5, 2, 1].find(factor => factor * power <= most);
-  }
-
-  // A time on the axis: by the clock if the chart has a start, and else counted back from its end.
-  function moment(chart, share) {
-    if (chart.start) {
-      const text = new Date(Date.parse(chart.start) + share * chart.seconds * 1000).toISOString();
-      return chart.seconds > 86400 ? `${text.slice(5, 10)} ${text.slice(11, 16)}` : text.slice(11, 16);
+  // The chart is one stop for the Tab key, and each of its buttons has a key.
+  function addButtons(place, chart) {
+    const buttons = append(place, "span", {className: "buttons"});
+    for (const {sign, title, part} of ACTIONS) {
+      append(buttons, "button", {textContent: sign, title, tabIndex: -1, onclick: () => zoom(chart, ...part)});
     }
-    const ago = (1 - share) * chart.seconds;
-    if (ago < 1) return "end";
-    const [size, unit] = ago >= 172800 ? [86400, "d"] : ago >= 7200 ? [3600, "h"] : [60, "min"];
-    return `${Number((ago / size).toFixed(unit === "min" ? 0 : 1))} ${unit} before`;
-  }
-
-  function draw(place) {
-    const chart = charts[place.dataset.chart], width = place.clientWidth, height = place.clientHeight;
-    if (!width) return;
-    const left = chart.levels.length ? 1 : 40, right = width - (chart.levels.length ? 100 : 4), bottom = height - 16;
-    const x = share => left + share * (right - left);
-    const y = value => bottom - Math.min(value / chart.top, 1) * (bottom - 7);
-    const svg = shape(document.createDocumentFragment(), "svg", {width, height, "aria-hidden": "true"});
-
-    // A step for each value. A null is a gap.
-    function steps(values, floors) {
-      return values.map((value, index) => {
-        if (value === null) return "";
-        const from = x(index / values.length), to = x((index + 1) / values.length);
-        if (floors) return `M${from},${y(floors[index])}V${y(floors[index] + value)}H${to}V${y(floors[index])}Z`;
-        return `${index && values[index - 1] !== null ? "V" : `M${from},`}${y(value)}H${to}`;
-      }).join("");
-    }
-
-    const step = chart.levels.length ? Infinity : roundStep(chart.top / (height > 120 ? 3 : 2));
-    for (let value = 0; value <= chart.top; value += step) {
-      shape(svg, "path", {d: `M${left},${y(value)}H${right}`, class: "rule"});
-      if (!chart.levels.length) shape(svg, "text", {x: left - 5, y: y(value) + 3, "text-anchor": "end"}, number(value));
-    }
-    const shares = right - left > 420 ? [0, 0.25, 0.5, 0.75, 1] : [0, 1];
-    for (const share of chart.seconds ? shares : []) {
-      const anchor = share === 0 ? "start" : share === 1 ? "end" : "middle";
-      shape(svg, "text", {x: x(share), y: height - 3, "text-anchor": anchor}, moment(chart, share));
-    }
-    let floors = null;
-    for (const area of chart.areas) {
-      floors = floors || area.values.map(() => 0);
-      const fill = area.style === "hatch" ? hatching(svg, `hatch-${place.dataset.chart}`, area.colour) : area.colour;
-      shape(svg, "path", {d: steps(area.values, floors), fill, class: `area ${area.style}`});
-      if (area.style !== "area") shape(svg, "path", {d: steps(area.values.map((value, index) => value === null ? null : value + floors[index])), stroke: area.colour, class: "line thin"});
-      floors = floors.map((floor, index) => floor + (area.values[index] || 0));
-    }
-    for (const line of chart.lines) {
-      shape(svg, "path", {d: steps(line.values), stroke: line.colour, class: `line ${line.stroke}`});
-    }
-    // Levels come from the highest to the lowest. Their labels move apart where they would overlap.
-    let above = -Infinity;
-    chart.levels.forEach((level, index) => {
-      const isShown = level.value <= chart.top;
-      if (isShown) shape(svg, "path", {d: `M${left},${y(level.value)}H${right}`, stroke: level.colour, class: `line ${level.stroke}`});
-      above = Math.min(Math.max(y(level.value) + 3, above + LINE), bottom + 3 - LINE * (chart.levels.length - 1 - index));
-      shape(svg, "text", {x: right + 4, y: above, class: `level ${level.stroke}`}, level.name + (isShown ? "" : " ↑"));
+    place.addEventListener("keydown", event => {
+      const action = ACTIONS.find(each => each.keys.includes(event.key));
+      if (!action || event.ctrlKey || event.metaKey || event.altKey) return;
+      event.preventDefault();
+      zoom(chart, ...action.part);
     });
-
-    const series = [...chart.areas].reverse().concat(chart.lines);
-    const cursor = shape(svg, "path", {class: "cursor"}), tip = document.createElement("div");
-    tip.className = "tip";
-    tip.hidden = true;
-    svg.addEventListener("pointermove", event => {
-      const at = event.clientX - svg.getBoundingClientRect().left, share = (at - left) / (right - left);
-      tip.hidden = !(share >= 0 && share < 1);
-      cursor.setAttribute("d", tip.hidden ? "" : `M${at},0V${bottom}`);
-      if (tip.hidden) return;
-      const rows = series.map(({name, values}) => {
-        const value = values[Math.floor(share * values.length)];
-        return `${name}: ${value === null ? "no sample" : `${number(value)} ${chart.unit}`}`;
-      });
-      tip.textContent = [moment(chart, share), ...rows].join("\n");
-      tip.style.cssText = at > width / 2 ? `right:${width - at + 8}px` : `left:${at + 8}px`;
-    });
-    svg.addEventListener("pointerleave", () => { tip.hidden = true; cursor.setAttribute("d", ""); });
-    place.replaceChildren(svg, tip);
   }
 
-  // A chart is drawn when it first has a size, so that hidden rows and tabs cost nothing.
-  const sizes = new ResizeObserver(entries => entries.forEach(entry => draw(entry.target)));
-  document.querySelectorAll("[data-chart]").forEach(place => sizes.observe(place));
-  window.addEventListener("redraw", () => document.querySelectorAll("[data-chart]").forEach(draw));
+  // Bokeh's own tools ignore a drag that begins after a pause, and keep a finger from scrolling the page.
+  function addPointer(place, chart, view) {
+    const surface = append(place, "div", {className: "surface"});
+    const cursor = append(surface, "div", {className: "cursor", hidden: true});
+    const tip = append(surface, "div", {className: "tip", hidden: true});
+    let pressedAt = null;
+
+    function leftOf(event) {
+      const {left, right} = view.frame.bbox;
+      return Math.min(Math.max(event.offsetX, left), right - 0.5);
+    }
+
+    function point(event) {
+      const left = leftOf(event);
+      const from = pressedAt ?? left;
+      cursor.style.cssText = `left:${Math.min(from, left)}px;width:${Math.abs(left - from)}px`;
+      cursor.hidden = false;
+      tip.textContent = figures.describe(chart, view, left, event.offsetY).join("\n");
+      tip.hidden = !tip.textContent;
+      // The tooltip stands on the side that has more room, and stays inside the chart's width.
+      const wanted = left > surface.clientWidth / 2 ? left - tip.offsetWidth - 8 : left + 8;
+      tip.style.left = `${Math.max(Math.min(wanted, surface.clientWidth - tip.offsetWidth), 0)}px`;
+      tip.style.top = `${chart.rows.length ? event.offsetY + 12 : 0}px`;
+    }
+
+    function hide() {
+      pressedAt = null;
+      cursor.hidden = true;
+      tip.hidden = true;
+    }
+
+    surface.addEventListener("pointerdown", event => {
+      if (event.button !== 0) return;
+      surface.setPointerCapture(event.pointerId);
+      place.focus({preventScroll: true});
+      pressedAt = leftOf(event);
+      point(event);
+    });
+    surface.addEventListener("pointerup", event => {
+      const ends = [pressedAt ?? leftOf(event), leftOf(event)].sort((one, other) => one - other);
+      pressedAt = null;
+      if (ends[1] - ends[0] < LEAST_DRAG) return;
+      zoom(chart, ...ends.map(end => (end - view.frame.bbox.left) / view.frame.bbox.width));
+      hide();
+    });
+    surface.addEventListener("pointermove", point);
+    surface.addEventListener("pointercancel", hide);
+    // A finger leaves as soon as it is lifted, so its values stay until the reader taps elsewhere.
+    surface.addEventListener("pointerleave", event => { if (event.pointerType !== "touch") hide(); });
+    surface.addEventListener("dblclick", () => zoom(chart, ...ALL));
+    place.addEventListener("focusout", hide);
+  }
+
+  // ---- drawing ----------------------------------------------------------------------------------------------------
+
+  async function draw(place) {
+    const chart = charts[place.dataset.chart];
+    const plot = figures.build(chart, chart.scale ? charts.filter(other => other.scale === chart.scale) : [chart]);
+    const figure = {chart, plot, view: null};
+    drawn.set(place, figure);
+    figures.showPart(chart, plot, partOf(chart));
+    figures.paint(plot);
+    figure.view = await Bokeh.Plotting.show(plot, place);
+    addPointer(place, chart, figure.view);
+    addButtons(place, chart);
+    place.classList.add("drawn");
+  }
+
+  // Bokeh builds a figure asynchronously, and printing does not wait. So a chart is drawn as soon as it has a size.
+  const waiting = new ResizeObserver(entries => {
+    for (const {target} of entries.filter(entry => entry.contentRect.width)) {
+      waiting.unobserve(target);
+      setTimeout(draw, 0, target);
+    }
+  });
+  document.querySelectorAll("[data-chart]").forEach(place => waiting.observe(place));
+  window.addEventListener("scheme", () => drawn.forEach(({plot}) => figures.paint(plot)));
+
+  // By now, page.js has given the page the paper's width and colours.
+  // Chromium prints Bokeh's layers blank if they are painted at this time, so a copy of each figure is printed.
+  window.addEventListener("beforeprint", () => {
+    for (const [place, {view}] of drawn) {
+      if (!view || !place.offsetWidth) continue;
+      view.compute_layout();
+      view.paint();
+      place.prepend(Object.assign(view.export().canvas, {className: "printed"}));
+    }
+  });
+  window.addEventListener("afterprint", () => document.querySelectorAll(".printed").forEach(copy => copy.remove()));
+
+  return drawn; // for tests
 })();

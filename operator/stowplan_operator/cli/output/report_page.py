@@ -16,6 +16,5 @@ def optional_report(path: Path) -> Iterator[None]:
     """Turn a failure of the block into a warning. The answer is already printed, and decides the exit code."""
     try:
         yield
-    except (OSError, RuntimeError, ImportError) as error:
-        # Importing Bokeh raises RuntimeError for a user without a home directory.
+    except (OSError, ImportError) as error:
         click.echo(one_line(f"stowplan: warning: {path}: the report could not be written: {error}"), err=True)
