@@ -2,19 +2,20 @@
 
 from __future__ import annotations
 
-from collections.abc import Sequence
+from collections.abc import Iterator, Mapping, Sequence
 from pathlib import Path
 from typing import Final, NamedTuple
 
 import numpy as np
+from numpy.typing import NDArray
 
 from stowplan_autoscaling.answer.cost_tables import shown_candidate
 from stowplan_autoscaling.answer.parts import has_manifests_alone
 from stowplan_autoscaling.results.node_map import NodeMap, read_node_map
 from stowplan_autoscaling.results.records import TABLES, ClusterSample
 from stowplan_autoscaling.results.survey import SurveyedNode
-from stowplan_autoscaling.runs.measures.run_maps import maps_of_run, nearest_checks
-from stowplan_autoscaling.runs.measures.run_tables import Floats, Held, number, read_rows
+from stowplan_autoscaling.runs.measures.run_maps import maps_of_run, read_checks
+from stowplan_autoscaling.runs.measures.run_tables import Floats, Held, number, read_rows, sample_times
 from stowplan_autoscaling.runs.measuring import read_measures
 from stowplan_autoscaling.runs.storage.comparison import ComparisonReport
 from stowplan_scheduler.timestamps import format_time, parse_time
@@ -23,6 +24,8 @@ from .runs import CandidateRuns, RunFolder
 
 SNAPSHOT: Final = "Snapshot"
 WORST: Final = "Worst"
+_NEAR_AVERAGE: Final = 0.5
+"""A difference that is within this share of the average one is typical."""
 
 
 class Moment(NamedTuple):
@@ -32,7 +35,17 @@ class Moment(NamedTuple):
     when: str
     maps: dict[str, NodeMap]
     surveys: dict[str, dict[str, SurveyedNode]]
-    """Why each node stays, by candidate and name."""
+    """Why each node stays, by candidate and name. A run knows that only at the times of its checks."""
+
+
+def kept_by(cause: str, survey: Mapping[str, SurveyedNode]) -> list[str]:
+    """Return the nodes that a cause keeps."""
+    return [name for name, node in survey.items() if cause in causes_of(node)]
+
+
+def causes_of(node: SurveyedNode) -> list[str]:
+    """Return what keeps a node that could go, or could be cheaper."""
+    return sorted({blocker.cause for blocker in node.blockers}) if node.state != "needed" else []
 
 
 def moments_of(comparison: ComparisonReport, folder: Path, runs: Sequence[CandidateRuns]) -> list[Moment]:
@@ -56,10 +69,12 @@ def _of_runs(comparison: ComparisonReport, runs: dict[str, RunFolder]) -> list[M
     if not all(nodes.get(name) for name in runs):
         return []
     baseline, *_ = folders = [str(run.folder) for run in runs.values()]
-    requested = _column(baseline, "cpu_requested")
-    times = requested.times
+    checks = {name: comparison.real_names.view(read_checks(str(run.folder))) for name, run in runs.items()}
+    times = sample_times(baseline)
+    is_checked = np.isin(times, list(checks[comparison.baseline]))
+    requested = _column(baseline, "cpu_requested").values
     chosen = {
-        "Peak": (_middle_of_largest(times, requested.values), "when pods request most CPU"),
+        "Peak": (_middle_of_largest(times, requested, is_checked), "when pods request most CPU"),
         "End": (float(times[-1]), "at the end of the run"),
     }
     pending = _column(folders[-1], "pending").at(times)
@@ -68,11 +83,15 @@ def _of_runs(comparison: ComparisonReport, runs: dict[str, RunFolder]) -> list[M
         measure, what = ("cost", "cost") if comparison.currency else ("nodes", "number of nodes")
         apart = _column(folders[-1], measure).at(times) - _column(baseline, measure).at(times)
         if apart.any():
-            typical = _typical_time(folders, times, apart)
-            chosen = {"Typical": (typical, f"when the {what} differs about as much as on average"), **chosen}
+            typical = _typical_time(folders, times, apart, is_checked)
+            chosen = {"Typical": (typical, f"when the {what} differs roughly as much as on average"), **chosen}
     if pending.max() > 0:
         why = "when the change adds most Pending pods" if len(runs) > 1 else "when most pods are Pending"
-        chosen[WORST] = _middle_of_largest(times, pending), why
+        chosen[WORST] = _middle_of_largest(times, pending, is_checked), why
+    for fullest in _fullest_checks(comparison, checks):
+        if not any(time in fullest for time, _ in chosen.values()):
+            place = np.count_nonzero(times[is_checked] <= fullest[-1])
+            chosen[f"Check {place}"] = fullest[-1], "when the cause of a finding keeps most nodes"
     seconds = [time for time, _ in chosen.values()]
     maps = {name: maps_of_run(str(run.folder), nodes[name], seconds) for name, run in runs.items()}
     seeds = " and ".join(dict.fromkeys(str(run.seed) for run in runs.values()))
@@ -83,11 +102,21 @@ def _of_runs(comparison: ComparisonReport, runs: dict[str, RunFolder]) -> list[M
         if has_manifests_alone(comparison):
             clock = f"minute {round(time / 60)}"
         when = f"Simulated at {clock}, {why} (seed {seeds}). {caveat}".rstrip()
-        surveys = {
-            name: comparison.real_names.view(nearest_checks(str(run.folder), time)) for name, run in runs.items()
-        }
+        surveys = {name: own.get(time, {}) for name, own in checks.items()}
         moments.append(Moment(title, when, {name: own[index] for name, own in maps.items()}, surveys))
     return moments
+
+
+def _fullest_checks(
+    comparison: ComparisonReport, checks: Mapping[str, Mapping[float, Mapping[str, SurveyedNode]]]
+) -> Iterator[list[float]]:
+    """Yield, for each finding about kept nodes, the checks that found most of them. A snapshot has its own."""
+    for candidate in comparison.candidates:
+        own = {} if comparison.nodes else checks.get(candidate.name, {})
+        for cause in (finding.cause for finding in candidate.findings if finding.code == "node-kept"):
+            counts = {time: len(kept_by(cause, survey)) for time, survey in own.items()}
+            if most := max(counts.values(), default=0):
+                yield [time for time, count in counts.items() if count == most]
 
 
 def _rebuilt_caveat(comparison: ComparisonReport, candidate: str) -> str:
@@ -98,14 +127,18 @@ def _rebuilt_caveat(comparison: ComparisonReport, candidate: str) -> str:
     return "The maps do not show what changes only once pods and nodes are replaced."
 
 
-def _typical_time(folders: Sequence[str], times: Floats, apart: Floats) -> float:
+def _typical_time(folders: Sequence[str], times: Floats, apart: Floats, is_checked: NDArray[np.bool_]) -> float:
     """Return when the runs differ as on average, among the times with the fewest Pending pods and unready nodes."""
     unrest = np.zeros(len(times))
     for folder in folders:
         pending, nodes, ready = (_column(folder, name).at(times) for name in ("pending", "nodes", "ready"))
         unrest += pending + nodes - ready
-    at_rest = unrest == unrest.min()
-    return _middle_of_largest(times[at_rest], -np.abs(apart - apart.mean()).round(6)[at_rest])
+    distance = np.abs(apart - apart.mean()).round(6)
+    is_near = is_checked & (distance <= _NEAR_AVERAGE * abs(apart.mean()))
+    # Only a check says why nodes stay, which is worth more than the very nearest difference.
+    fits = is_near if is_near.any() else np.full(len(times), True)
+    fits &= unrest == unrest[fits].min()
+    return _middle_of_largest(times[fits], -distance[fits], is_checked[fits])
 
 
 def _column(folder: str, name: str) -> Held:
@@ -113,7 +146,8 @@ def _column(folder: str, name: str) -> Held:
     return Held.of((float(seconds), number(value)) for seconds, value in rows)
 
 
-def _middle_of_largest(times: Floats, values: Floats) -> float:
-    """Return a time with the largest value. At the edge of a plateau, nodes would still be coming or going."""
-    largest = times[values == values.max()]
+def _middle_of_largest(times: Floats, values: Floats, is_checked: NDArray[np.bool_]) -> float:
+    """Return a time with the largest value, a check if one has it. At the edge of a plateau, nodes come or go."""
+    is_largest = values == values.max()
+    largest = times[is_largest & is_checked] if any(is_largest & is_checked) else times[is_largest]
     return float(largest[len(largest) // 2])

@@ -11,10 +11,11 @@ from typing import Final, NamedTuple
 import msgspec
 
 from stowplan_autoscaling.answer.nodes import keepers_of, stay_sentence
+from stowplan_autoscaling.ecosystem.real_names import RealNames
 from stowplan_autoscaling.results.findings import chains, is_broken
 from stowplan_autoscaling.results.findings.causes.traits import Trait
 from stowplan_autoscaling.results.findings.wording import has_trait
-from stowplan_autoscaling.results.node_map import MapNode
+from stowplan_autoscaling.results.node_map import MapNode, NodeMap
 from stowplan_autoscaling.results.report import ReportPart
 from stowplan_autoscaling.results.survey import SurveyedNode
 from stowplan_autoscaling.runs.storage.comparison import ComparisonReport, Finding
@@ -22,7 +23,7 @@ from stowplan_autoscaling.text.one_line import shortened
 
 from . import palette
 from .answer import Picture
-from .map_moments import SNAPSHOT, WORST, Moment, moments_of
+from .map_moments import SNAPSHOT, WORST, Moment, causes_of, kept_by, moments_of
 from .markup import Markup, json_script, key, legend, tag
 from .runs import CandidateRuns
 
@@ -32,6 +33,7 @@ GROUPED_ABOVE: Final = 120
 _MIB: Final = 2**20
 _MOST_FINDINGS: Final = 50
 _OPTION: Final = 70
+_UNCHECKED: Final = "Why a node stays is known only at the checks of a run, such as its end."
 _RESOURCES: Final = {"cpu": "CPU", "memory": "Memory", "slots": "Pod slots", "gpus": "GPUs"}
 _COLOURINGS: Final = {"usage": "By usage", "namespace": "By namespace"}
 
@@ -73,6 +75,8 @@ class _Highlight(NamedTuple):
     objects: Sequence[str]
     cause: str
     sides: list[str]
+    counts: list[int]
+    """How many of those each moment has."""
 
 
 class _Shape(NamedTuple):
@@ -125,7 +129,6 @@ def build(comparison: ComparisonReport, folder: Path, runs: Sequence[CandidateRu
         _usage_legend(),
         _namespace_legend(colours, {pod.namespace for node_map in maps for pod in node_map.pods}),
         tag("div", class_="map-body"),
-        tag("div", class_="map-details", role="region", aria_label="Details", tabindex="-1", hidden=True),
         legend(
             tag("span", key("none", "Not needed: its pods fit on other nodes", "could-go"), class_="map-could-go"),
             tag("span", key("var(--bad)", "Pod of a workload that is broken", "broken"), class_="map-broken"),
@@ -133,6 +136,8 @@ def build(comparison: ComparisonReport, folder: Path, runs: Sequence[CandidateRu
         ),
         _note(comparison.currency),
         tag("details", tag("summary", "The map as a table"), tag("div", class_="map-rows"), class_="map-table"),
+        # The panel sticks to the bottom of the window only above its own place, so it comes last.
+        tag("div", class_="map-details", role="region", aria_label="Details", tabindex="-1", hidden=True),
         json_script("node-map-data", msgspec.json.encode(data).decode()),
         id="nodes",
         role="group",
@@ -187,8 +192,8 @@ class _Packer:
         return {"name": name, "nodes": nodes, "pods": list(pods.items()), "broken": _broken(self._comparison, name)}
 
     def _node(self, node: MapNode, checked: SurveyedNode | None, *, is_real: bool, is_empty: bool) -> _Node:
-        # A run checks its nodes at other times than the map's, so only the snapshot's get marks.
-        surveyed, lead = (checked, "") if is_real else (None, "At the run's nearest check: ")
+        # Some simulated moments have no check, so only the snapshot gets marks.
+        surveyed = checked if is_real else None
         marks = list(self._kept_by[node.name]) if surveyed else []
         if node.state in _STATE_MARKS:
             marks.append(_STATE_MARKS[node.state])
@@ -211,8 +216,8 @@ class _Packer:
             monthly=None if node.monthly is None else round(node.monthly, 2),
             marks=[self.marks.setdefault(mark, len(self.marks)) for mark in marks],
             could_go=surveyed is not None and surveyed.state == "spare",
-            why=lead + stay_sentence(checked, self._comparison.node_groups) if checked else "",
-            causes=_causes(checked) if checked else (),
+            why=stay_sentence(checked, self._comparison.node_groups) if checked else "" if is_real else _UNCHECKED,
+            causes=causes_of(checked) if checked else (),
         )
 
     def _text(self, text: str) -> int:
@@ -245,38 +250,41 @@ def _mib(amount: int) -> float:
 
 def _findings(comparison: ComparisonReport, moments: Sequence[Moment]) -> dict[str, _Highlight]:
     """Return what each finding lights up, by its text, if the map has any of it."""
-    names = comparison.real_names
-    on_map: set[str] = set()
-    for node_map in (node_map for moment in moments for node_map in moment.maps.values()):
-        on_map.update(name for node in node_map.nodes for name in (f"Node {node.name}", f"NodePool {node.pool}"))
-        on_map.update(f"Pod {pod.name}" for pod in node_map.pods)
-        on_map.update(names.view(list({pod.owner for pod in node_map.pods})))
-    surveys = [survey for moment in moments for survey in moment.surveys.values()]
-    causes = {cause for survey in surveys for node in survey.values() for cause in _causes(node)}
+    on_maps = [
+        {side: _objects_on(node_map, comparison.real_names) for side, node_map in moment.maps.items()}
+        for moment in moments
+    ]
     found: dict[str, _Highlight] = {}
     for candidate in comparison.candidates:
-        for finding in chains(candidate.findings) if candidate.name in moments[0].maps else ():
-            objects = [name for name in _objects(finding, comparison.nodes) if name in on_map]
-            cause = finding.cause if finding.code == "node-kept" and not objects and finding.cause in causes else ""
-            if objects or cause:
-                found.setdefault(finding.text, _Highlight(objects, cause, [])).sides.append(candidate.name)
+        side = candidate.name
+        for finding in chains(candidate.findings) if side in moments[0].maps else ():
+            objects = _objects(finding, comparison.nodes)
+            cause = finding.cause if finding.code == "node-kept" else ""
+            if cause:
+                counts = [len(kept_by(cause, moment.surveys[side])) for moment in moments[: 1 if objects else None]]
+            else:
+                counts = [len(on_map[side].intersection(objects)) for on_map in on_maps]
+            if any(counts):
+                highlight = _Highlight(objects, "" if objects else cause, [], counts)
+                found.setdefault(finding.text, highlight).sides.append(side)
     return dict(list(found.items())[:_MOST_FINDINGS])
+
+
+def _objects_on(node_map: NodeMap, names: RealNames) -> set[str]:
+    found = {name for node in node_map.nodes for name in (f"Node {node.name}", f"NodePool {node.pool}")}
+    found.update(f"Pod {pod.name}" for pod in node_map.pods)
+    return found.union(names.view(list({pod.owner for pod in node_map.pods})))
 
 
 def _objects(finding: Finding, surveyed: Sequence[SurveyedNode]) -> Sequence[str]:
     """Return what a finding is about. For kept nodes, that is the nodes of the snapshot which it counts."""
     if finding.code != "node-kept":
         return finding.objects
-    kept = [node for node in surveyed if finding.cause in _causes(node)]
+    kept = [node for node in surveyed if finding.cause in causes_of(node)]
     if "further" in finding.evidence:
         # Such a finding leaves out the nodes that another cause keeps too.
-        kept = [node for node in kept if len(_causes(node)) == 1]
+        kept = [node for node in kept if len(causes_of(node)) == 1]
     return [f"Node {node.name}" for node in kept]
-
-
-def _causes(node: SurveyedNode) -> list[str]:
-    """Return what keeps a node that could go, or could be cheaper."""
-    return sorted({blocker.cause for blocker in node.blockers}) if node.state != "needed" else []
 
 
 def _controls(moments: Sequence[str], first: int, resources: Mapping[str, str], findings: Sequence[str]) -> Markup:
@@ -304,7 +312,7 @@ def _controls(moments: Sequence[str], first: int, resources: Mapping[str, str], 
         tag("span", colourings, class_="buttons", role="group", aria_label="Colours"),
         tag("input", type="search", class_="map-search", placeholder=search, aria_label=search),
         finding if findings else None,
-        tag("select", class_="map-list", aria_label="Node"),
+        tag("select", class_="map-list", aria_label="Node", autocomplete="off"),
         class_="controls",
     )
 
@@ -347,6 +355,7 @@ def _introduction(*, has_prices: bool) -> Markup:
         " The costs on the map are those of this one moment, and not an average." if has_prices else None,
         tag("span", grouped, class_="map-grouped"),
         " ",
+        tag("span", class_="map-filter print-only"),
         tag("b", class_="map-status", role="status"),
         class_="note",
     )

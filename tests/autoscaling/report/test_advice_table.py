@@ -85,5 +85,5 @@ def test_the_advice_has_its_charts_and_can_be_sorted_and_filtered(browser, tmp_p
         page.get_by_role("button", name="CPU request").click()
         assert HOSTILE in rows.first.inner_text()
         page.get_by_role("searchbox").fill("JOB-1")
-        assert page.locator("#advice-table [role=status]").inner_text() == "3 of 3 containers"
+        assert page.locator("#advice-table [role=status]").inner_text() == '3 of 14 containers, filtered by "job-1"'
         assert (page.evaluate("window.hit"), page.evaluate("document.documentElement.scrollWidth")) == (None, width)

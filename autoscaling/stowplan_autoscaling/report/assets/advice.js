@@ -13,7 +13,8 @@
     const matching = rows.filter(row => row.cells[0].dataset.value.toLowerCase().includes(wanted));
     const shown = new Set(matching.slice(0, most));
     rows.forEach(row => { row.hidden = !shown.has(row); });
-    count.textContent = `${shown.size.toLocaleString("en-US")} of ${matching.length.toLocaleString("en-US")} containers`;
+    const filtered = wanted ? `, filtered by "${wanted}"` : "";
+    count.textContent = `${shown.size.toLocaleString("en-US")} of ${rows.length.toLocaleString("en-US")} containers${filtered}`;
     more.hidden = shown.size === matching.length;
   }
 
@@ -31,5 +32,7 @@
   }));
   filter.addEventListener("input", () => { most = PAGE; show(); });
   more.addEventListener("click", () => { most += 5 * PAGE; show(); });
+  // When the reader comes back, the browser fills in the filter without an event.
+  window.addEventListener("pageshow", show);
   show();
 })();

@@ -8,6 +8,7 @@
   const colours = new Map(data.namespaces),
     ranks = new Map(data.namespaces.map(([name], rank) => [name, rank]));
   const state = {moment: data.firstMoment, resource: "cpu", colouring: null, highlight: null, selected: null};
+  let opener = null; // What had the focus before the details got it.
   const MOST_PENDING = 200,
     MOST_ROWS = 300;
 
@@ -115,6 +116,7 @@
           namespace: data.texts[name].split("/")[0],
           owner: data.texts[owner],
           why: data.texts[why],
+          side: side.name,
           node: side.nodes[host] ?? null,
           cpu,
           memory,
@@ -199,8 +201,7 @@
     made.classList.toggle("edged", share * scale.height >= 7);
     made.classList.toggle("broken", pod.isBroken);
     made.title = blockTitle(pods, scale);
-    if (pods.length === 1) made.pod = pod;
-    made.classList.toggle("chosen", pods.includes(state.selected?.pod));
+    made.pods = pods;
     return made;
   }
 
@@ -228,7 +229,7 @@
     if (nodes.some(host => host.pods.some(pod => pod.isBroken))) marks.prepend(element("b", "mark broken", "▲"));
     const made = button(
       "tile",
-      event => select({nodes, pod: event.target.pod}),
+      event => select({nodes, pod: event.target.pods?.length === 1 ? event.target.pods[0] : null}),
       element("span", "vessel", tank, gauge, marks),
       scale.isGrouped ? element("b", "", `×${nodes.length}`) : null,
       scale.hasNames ? element("b", "name", shortName(node)) : null,
@@ -243,7 +244,7 @@
       "lit",
       Boolean(state.highlight) && nodes.some(each => state.highlight.node(each) || each.pods.some(isLit)),
     );
-    made.setAttribute("aria-pressed", String(nodes.includes(state.selected?.nodes[0])));
+    made.nodes = nodes;
     made.title = joined(nodes.length === 1 ? node.name : "", typeOf(node), ...summary(nodes));
     made.setAttribute("aria-label", made.title);
     Object.assign(made.dataset, {name: node.name, nodes: nodes.length, allocatable: whole});
@@ -379,8 +380,18 @@
     part("used").hidden = used(all) === null;
     part("grouped").hidden = !scale.isGrouped;
     part("when").textContent = data.moments[state.moment].when;
-    part("status").textContent = state.highlight ? shown.map(side => matches(side, shown.length > 1)).join(" ") : "";
+    const asked = shown.filter(side => state.highlight && (state.highlight.sides?.includes(side.name) ?? true));
+    part("status").textContent = asked.map(side => matches(side, shown.length > 1)).join(" ");
+    part("filter").textContent = state.highlight ? `The map highlights: ${state.highlight.title}` : "";
+    markSelected();
     if (part("table").open) drawTable();
+  }
+
+  function markSelected() {
+    for (const one of root.querySelectorAll(".tile"))
+      one.setAttribute("aria-pressed", String(one.nodes.includes(state.selected?.nodes[0])));
+    for (const one of root.querySelectorAll(".tank i"))
+      one.classList.toggle("chosen", one.pods.includes(state.selected?.pod));
   }
 
   function drawLegend(pods, colouring) {
@@ -477,50 +488,41 @@
   function details({nodes, pod}) {
     const [node] = nodes,
       line = (...texts) => element("p", "", ...texts);
+    const side = sides().length > 1 ? element("span", "unit", ` ${(pod ?? node).side}`) : null;
+    const heading = title => element("h3", "", title, side);
     if (pod) {
-      const why =
-        pod.why ||
-        (node
-          ? ""
-          : sides()
-              .find(side => side.pending.includes(pod))
-              .pending.find(other => other.owner === pod.owner && other.why)?.why);
+      const alike = node ? [] : sides().find(one => one.name === pod.side).pending;
+      const why = pod.why || alike.find(other => other.owner === pod.owner && other.why)?.why;
       const where = pod.node ? [", on ", link(pod.node.name, {nodes: [pod.node]}), ". "] : ", Pending. ";
-      return [element("h3", "", `Pod ${pod.name}`), line(pod.owner, where, why || ""), line(node?.why ?? ""), podTable([pod])];
+      return [heading(`Pod ${pod.name}`), line(pod.owner, where, why || ""), line(node?.why ?? ""), podTable([pod])];
     }
     const facts = joined(typeOf(node), node.pool, node.zone, monthly(nodes));
-    if (nodes.length > 1) return [element("h3", "", `${nodes.length} alike nodes`), line(facts), nodeTable(nodes)];
+    if (nodes.length > 1) return [heading(`${nodes.length} alike nodes`), line(facts), nodeTable(nodes)];
     const amounts = Object.entries(RESOURCES)
       .filter(([resource]) => node[resource])
       .map(([resource, {title, show}]) => `${title}: ${show(requested(nodes, resource))} of ${show(node[resource])}`);
-    return [
-      element("h3", "", `Node ${node.name}`),
-      line(facts),
-      line(joined(...amounts)),
-      line(node.why),
-      podTable(node.pods),
-    ];
+    return [heading(`Node ${node.name}`), line(facts), line(joined(...amounts)), line(node.why), podTable(node.pods)];
   }
 
   function select(selection, movesFocus = true) {
-    const opener = state.selected?.nodes[0]?.name;
-    state.selected = selection;
-    drawMap();
-    if (movesFocus) part("list").selectedIndex = 0;
     const panel = part("details");
+    if (!panel.contains(document.activeElement)) opener = document.activeElement;
+    state.selected = selection;
+    markSelected();
+    if (movesFocus) part("list").selectedIndex = 0;
     panel.hidden = !selection;
-    if (selection) {
-      panel.replaceChildren(
-        button("close", () => select(null), "Close"),
-        ...details(selection),
-      );
-      panel.scrollTop = 0;
-      if (movesFocus) panel.focus({preventScroll: true});
-    } else if (panel.contains(document.activeElement) || document.activeElement === document.body) {
-      Array.from(root.querySelectorAll(".tile"))
-        .find(one => one.dataset.name === opener)
-        ?.focus({preventScroll: true});
-    }
+    if (!selection) return;
+    panel.replaceChildren(button("close", close, "Close"), ...details(selection));
+    panel.scrollTop = 0;
+    panel.scrollIntoView({block: "nearest"});
+    if (movesFocus) panel.focus({preventScroll: true});
+  }
+
+  function close() {
+    const pressed = root.querySelector('.tile[aria-pressed="true"]');
+    select(null);
+    // The map may have been drawn anew since, and Safari gives a clicked button no focus.
+    (root.contains(opener) ? opener : (pressed ?? part("list"))).focus();
   }
 
   // ---- controls -----------------------------------------------------------------------------------------------------
@@ -536,8 +538,8 @@
   }
 
   // Only one control highlights at a time.
-  function highlight(control, pod, node = () => false) {
-    state.highlight = pod ? {pod, node} : null;
+  function highlight(control, title, pod, node = () => false, sides = null) {
+    state.highlight = pod ? {title, pod, node, sides} : null;
     for (const other of root.querySelectorAll(".map-search, .map-finding")) if (other !== control) other.value = "";
     root
       .querySelectorAll("[data-namespace]")
@@ -549,42 +551,49 @@
     const finding = data.findings[number],
       control = part("finding");
     control.value = number;
-    if (!finding) return highlight(control, null);
+    if (!finding) return highlight(control);
+    const most = Math.max(...finding.counts);
+    if (finding.counts[state.moment] !== most) root.querySelector(`[data-moment="${finding.counts.indexOf(most)}"]`).click();
     const objects = new Set(finding.objects),
       isKept = node => finding.sides.includes(node.side) && node.causes.includes(finding.cause);
     highlight(
       control,
+      control.selectedOptions[0].text,
       pod => objects.has(pod.owner) || objects.has(`Pod ${pod.name}`),
       node => objects.has(`Node ${node.name}`) || objects.has(`NodePool ${node.pool}`) || isKept(node),
+      finding.cause ? finding.sides : null,
     );
+  }
+
+  function search() {
+    const wanted = part("search").value.trim().toLowerCase(),
+      has = text => text.toLowerCase().includes(wanted);
+    const isWanted = wanted ? pod => has(pod.name) || has(pod.owner) : null;
+    highlight(part("search"), `names with "${wanted}"`, isWanted, node => has(node.name));
   }
 
   choice("moment", number => {
     state.moment = Number(number);
-    state.selected = null;
     select(null);
+    drawMap();
     drawList();
   });
   choice("resource", resource => {
     state.resource = resource;
-    part("details").hidden = true;
-    state.selected = null;
+    select(null);
     drawMap();
   });
   choice("colouring", colouring => {
     state.colouring = colouring;
     drawMap();
   });
-  part("search").addEventListener("input", event => {
-    const wanted = event.target.value.trim().toLowerCase(),
-      has = text => text.toLowerCase().includes(wanted);
-    highlight(event.target, wanted ? pod => has(pod.name) || has(pod.owner) : null, node => has(node.name));
-  });
+  part("search").addEventListener("input", search);
   root.querySelectorAll("[data-namespace]").forEach(entry =>
     entry.addEventListener("click", () => {
       const name = entry.dataset.namespace,
         isOn = entry.getAttribute("aria-pressed") === "true";
-      highlight(entry, isOn ? null : pod => (name ? pod.namespace === name : !colours.has(pod.namespace)));
+      const isWanted = pod => (name ? pod.namespace === name : !colours.has(pod.namespace));
+      highlight(entry, name ? `namespace ${name}` : "the other namespaces", isOn ? null : isWanted);
     }),
   );
   part("list").addEventListener("change", event => {
@@ -596,7 +605,13 @@
     .querySelectorAll("[data-finding]")
     .forEach(one => one.addEventListener("click", () => showFinding(one.dataset.finding)));
   part("table").addEventListener("toggle", () => part("table").open && drawTable());
-  root.addEventListener("keydown", event => event.key === "Escape" && state.selected && select(null));
+  root.addEventListener("keydown", event => event.key === "Escape" && state.selected && close());
+  // When the reader comes back, the browser fills in the controls without an event.
+  window.addEventListener("pageshow", event => {
+    if (event.persisted) return;
+    if (part("search").value) search();
+    else if (part("finding")?.value) showFinding(part("finding").value);
+  });
   drawMap();
   drawList();
 })();

@@ -140,21 +140,18 @@ def maps_of_run(folder: str, nodes: Sequence[MapNode], moments: Sequence[float])
     return maps
 
 
-def nearest_checks(folder: str, moment: float) -> dict[str, SurveyedNode]:
-    """Return each node's state and blockers at that check of a run which is nearest to a moment."""
-    nodes: dict[str, SurveyedNode] = {}
-    checked_at: dict[str, str] = {}
-    rows = read_rows(folder, TABLES[NodeCheck], *NodeCheck._fields)
-    for seconds, name, state, cause, about, detail in sorted(rows, key=lambda row: abs(float(row[0]) - moment)):
-        if checked_at.setdefault(name, seconds) != seconds:
-            continue
+def read_checks(folder: str) -> dict[float, dict[str, SurveyedNode]]:
+    """Return each node's state and blockers, by the time of each of a run's checks."""
+    checks: dict[float, dict[str, SurveyedNode]] = {}
+    for seconds, name, state, cause, about, detail in read_rows(folder, TABLES[NodeCheck], *NodeCheck._fields):
+        nodes = checks.setdefault(float(seconds), {})
         node = nodes.get(name) or SurveyedNode(
             name=name, pool="", instance_type="", capacity_type="", cpu=0, memory=0, monthly=None,
             state=cast(NodeState, state),
         )  # fmt: skip
         blockers = (*node.blockers, NodeBlocker(cause=cause, object=about, detail=detail)) if cause else ()
         nodes[name] = replace(node, blockers=blockers)
-    return nodes
+    return checks
 
 
 def _usage_at(folder: str, moments: Sequence[float]) -> list[dict[str, Usage]]:
