@@ -20,7 +20,8 @@ PATIENCE_SECONDS = 120
 UNDRAWN = """() => Array.from(document.querySelectorAll('.plot'))
   .filter(place => place.offsetParent !== null && !place.classList.contains('drawn')).length"""
 AXIS = """(place, name) => { const {plot} = drawnCharts.get(place), {start, end} = plot[`${name}_range`];
-  return [start, end, Array.from(plot[`${name}axes`][0].major_label_overrides.values())]; }"""
+  const [axis] = plot[`${name}axes`];
+  return [start, end, (axis.ticker.ticks ?? []).map(tick => axis.major_label_overrides.get(tick))]; }"""
 
 
 def eventually(page: Page, expression: str, holds: Callable[[Any], bool]) -> None:

@@ -71,7 +71,7 @@ def test_the_advice_has_its_charts_and_can_be_sorted_and_filtered(browser, tmp_p
         rows = page.locator("#advice-table tbody tr:not([hidden])")
         watched.read()
         cpu, memory, replicas = rows.first.locator(".plot").all()
-        assert axis_of(cpu, "y").labels == ["limit 2", "now 1800m", "advised 570m"]
+        assert axis_of(cpu, "y").labels == ["advised 570m", "now 1800m", "limit 2"]
         assert axis_of(cpu, "x").labels[-2:] == ["\N{MINUS SIGN}1 d", "0 s"]
         assert axis_of(memory, "y").labels == ["now 512Mi"]
         replicas.hover(position={"x": 70, "y": 30})

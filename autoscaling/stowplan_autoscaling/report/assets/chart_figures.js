@@ -84,7 +84,9 @@ const figures = (function () {
   }
 
   function setLabels(axis, labels) {
-    axis.setv({ticker: new Bokeh.FixedTicker({ticks: [...labels.keys()]}), major_label_overrides: labels});
+    // Bokeh looks for labels that overlap only in ascending order, and would leave out the others.
+    const ticks = [...labels.keys()].sort((one, other) => one - other);
+    axis.setv({ticker: new Bokeh.FixedTicker({ticks}), major_label_overrides: labels});
   }
 
   // Shows a part of the horizontal axis, whose ends are shares of its length.
