@@ -10,7 +10,7 @@ from typing import Final, NamedTuple
 from msgspec.structs import replace
 
 from stowplan_autoscaling.inputs.keys import Key
-from stowplan_autoscaling.judge.amounts import money
+from stowplan_autoscaling.judge.amounts import apportion, money, money_places
 from stowplan_autoscaling.results.allocation import UNALLOCATED, Share, split_bill, sum_of
 from stowplan_autoscaling.results.lines import text_cell
 from stowplan_autoscaling.runs.measures.workload_metrics import member_names
@@ -18,7 +18,7 @@ from stowplan_autoscaling.runs.storage.comparison import CandidateReport, Compar
 from stowplan_autoscaling.text.blocks import Cell, Column, Table
 from stowplan_autoscaling.text.one_line import shortened
 
-from .narrowing import narrowed
+from .narrowing import narrowed, selected_cost
 from .parts import cost_title
 
 _GIB: Final = 2**30
@@ -27,6 +27,7 @@ _PAYERS: Final = 5
 _NAME: Final = 24
 _LINE: Final = 80
 _FEW_GUESSED: Final = 0.005
+_IDLE: Final = "Requested, but idle"
 _CSV_COSTS: Final = {
     "cost_per_month": "monthly",
     "cost_change_per_month": "monthly_change",
@@ -121,32 +122,40 @@ def guess_sentence(report: ComparisonReport) -> str:
     return f"For {amount} a month, the nodes of pods were not recorded, and are guessed from the snapshot."
 
 
-def money_table(report: ComparisonReport) -> Table:
-    """Return the split of a cluster's bill, or of what the workloads of --only cost. Without prices it has no rows."""
+def money_table(report: ComparisonReport, monthly: float) -> Table:
+    """Return the split of the `monthly` cost that an answer states, or of what the workloads of --only cost.
+
+    Without prices it has no rows.
+    """
     allocation = report.candidates[0].allocation
     shares = allocation.by_workload if allocation and report.asked is None else ()
     bill = split_bill([share for share in shares if not report.only or share.name != UNALLOCATED])
     if bill is None or (report.only and bill.idle is None):
         return Table("", [], [])
-    amounts = {"Requested by pods": bill.requested}
+    parts = {"Requested by pods": bill.requested}
     if bill.used is not None and bill.idle is not None:
-        amounts = {"Used by pods": bill.used, "Requested, but idle": bill.idle}
-    places = 0 if bill.total >= 10 else 2
-    if not report.only:
-        # The last row takes the rounding of the others, so that the rows add up to the total.
-        rest = round(bill.total, places) - sum(round(amount, places) for amount in amounts.values())
-        amounts["Not requested by any pod"] = max(rest, 0.0)
-    elif bill.used is not None and bill.idle is not None:
-        # A finding repeats the idle amount, so the other row takes the rounding.
-        amounts["Used by pods"] = round(bill.total, places) - round(bill.idle, places)
+        parts = {"Used by pods": bill.used, _IDLE: bill.idle}
+    if report.only:
+        monthly = selected_cost(report)
+    else:
+        parts["Not requested by any pod"] = max(monthly - bill.requested, 0.0)
+    percents = apportion(100, list(parts.values()))
+    places = money_places(monthly)
+    amounts = {}
+    if _IDLE in parts:
+        # A finding repeats the idle amount, so the other rows take the rounding.
+        amounts[_IDLE] = min(round(parts[_IDLE], places), round(monthly, places))
+    others = {part: amount for part, amount in parts.items() if part not in amounts}
+    rest = round(monthly, places) - sum(amounts.values())
+    amounts.update(zip(others, apportion(rest, list(others.values()), places), strict=True))
     columns = [
         Column("Where the money goes", "name", longest=30),
         Column(cost_title(report), "figure"),
         Column("", "figure"),
     ]
     rows = [
-        [Cell(part), Cell(f"{amount:z,.{places}f}"), Cell(f"{amount / bill.total:z.0%}")]
-        for part, amount in amounts.items()
+        [Cell(part), Cell(f"{amounts[part]:z,.{places}f}"), Cell(f"{percent:.0f}%")]
+        for part, percent in zip(parts, percents, strict=True)
     ]
     return Table("", columns, rows, keeps_columns=True, is_plain=True, is_indented=True)
 

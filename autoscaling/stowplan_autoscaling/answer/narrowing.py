@@ -45,5 +45,11 @@ def selection_sentence(report: ComparisonReport) -> str:
     allocation = next(candidate.allocation for candidate in report.candidates if candidate.is_baseline)
     if not report.only or report.asked is not None or not report.currency or allocation is None:
         return ""
-    monthly = sum(share.monthly for share in allocation.by_workload if report.selects(share.name))
-    return f"The share of {some_of(report.only)} is {money(monthly, report.currency)}."
+    return f"The share of {some_of(report.only)} is {money(selected_cost(report), report.currency)}."
+
+
+def selected_cost(report: ComparisonReport) -> float:
+    """Return what the selected workloads of the unchanged cluster cost a month, in whole cents like a bill."""
+    allocation = next(candidate.allocation for candidate in report.candidates if candidate.is_baseline)
+    shares = allocation.by_workload if allocation else ()
+    return round(sum(share.monthly for share in shares if report.selects(share.name)), 2)

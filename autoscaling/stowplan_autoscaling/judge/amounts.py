@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+from collections.abc import Sequence
 from math import floor, log10
 from typing import Final
 
@@ -42,6 +43,28 @@ def amount(value: float, unit: str) -> str:
 def money(value: float, currency: str) -> str:
     """An amount for a month, where cents are noise: "1,240 USD", "8.88 USD"."""
     return f"{value:,.0f} {currency}" if abs(value) >= _TENFOLD else amount(value, currency)
+
+
+def money_places(value: float) -> int:
+    """Return how many decimal places `money` shows of an amount."""
+    return 0 if abs(value) >= _TENFOLD else _places(value)
+
+
+def apportion(total: float, weights: Sequence[float], places: int = 0) -> list[float]:
+    """Split a total in proportion to the weights, into rounded parts that add up to the rounded total.
+
+    The parts with the largest remainders are rounded up, so 100 in three equal parts is 34, 33 and 33.
+    """
+    scale = 10**places
+    whole = sum(weights)
+    if not whole:
+        return [0.0] * len(weights)
+    exact = [total * scale * weight / whole for weight in weights]
+    units = [floor(part) for part in exact]
+    missing = round(round(total, places) * scale) - sum(units)
+    for index in sorted(range(len(units)), key=lambda index: units[index] - exact[index])[:missing]:
+        units[index] += 1
+    return [count / scale for count in units]
 
 
 def share_of(share: float) -> str:

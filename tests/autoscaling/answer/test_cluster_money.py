@@ -1,11 +1,14 @@
 """The split of the bill, the finding about idle requests, and the order of a cluster's findings."""
 
+from decimal import Decimal
 from types import SimpleNamespace
 
 import pytest
 from msgspec.structs import asdict, replace
 
+from stowplan_autoscaling.answer.cost_tables import money_table
 from stowplan_autoscaling.answer.finding_order import CARDS, cluster_findings, is_small, without_risks_of_the_broken
+from stowplan_autoscaling.judge.amounts import money
 from stowplan_autoscaling.judge.idle_requests import idle_findings
 from stowplan_autoscaling.results.allocation import UNALLOCATED, Share, split_bill
 from stowplan_autoscaling.results.findings import finding, sentence
@@ -47,6 +50,32 @@ def killed(name):
 def test_the_parts_of_the_bill_add_up():
     bill = split_bill([share("web", 100, 0.5, 0), share("api", 200, 1, 4 * GIB), spare(50)])
     assert (bill.used, bill.idle, bill.not_requested, bill.total) == (125, 175, 50, 350)
+
+
+@pytest.mark.parametrize(
+    ("shares", "stated"),
+    [
+        ([share("web", 201.2, 0.5, 4 * GIB), spare(0)], 201.2),
+        ([share("web", 201.2, 0.5, 4 * GIB), spare(100.6)], 301.8),
+        ([share("web", 10.6, 1, 8 * GIB), spare(10.6)], 21.2),
+        ([share("web", 100.4), spare(100.4)], 200.8),
+        ([share("web", 0.031, 0.5, 0), spare(0.02)], 0.05),
+        # Older results have the bill of the replay, under a headline with the recorded cost.
+        ([share("web", 200, 0.5, 0), spare(100)], 438),
+        ([share("web", 200, 0.5, 0), spare(100)], 146),
+    ],
+)
+def test_the_table_adds_up_to_the_stated_cost_as_both_are_shown(shares, stated):
+    report = report_with()
+    report.candidates[0].allocation = SimpleNamespace(by_workload=shares)
+    report.only, report.asked = (), None
+    rows = {name.text: (amount.text, percent.text) for name, amount, percent in money_table(report, stated).rows}
+    amounts = [Decimal(amount) for amount, _ in rows.values()]
+    assert f"{sum(amounts)} USD" == money(stated, "USD")
+    assert min(amounts) >= 0
+    assert sum(int(percent.rstrip("%")) for _, percent in rows.values()) == 100
+    if idle := split_bill(shares).idle:
+        assert float(rows["Requested, but idle"][0]) == pytest.approx(idle, abs=0.5)
 
 
 def test_a_workload_with_gpus_or_without_usage_is_not_called_idle():

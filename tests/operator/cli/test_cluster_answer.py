@@ -43,6 +43,9 @@ def test_a_replay_lists_the_real_nodes_and_names_none_that_it_launched(tmp_path,
     assert not re.search(r"default-\d", text)
     (current,) = report["candidates"]
     assert 0 < current["findings"][0]["cost"]["monthly"] < current["allocation"]["byNamespace"][-1]["monthly"]
+    rows = re.findall(r"^  (?:Used by|Requested, but|Not requested)\D+([\d,]+) ", text, re.MULTILINE)
+    assert "This cluster costs 1,851 USD a month" in text
+    assert sum(int(amount.replace(",", "")) for amount in rows[-3:]) == 1851
     assert "The replay costs" not in first_screen(tmp_path, replay_over_bill=1.03)
     assert "The replay costs" in first_screen(tmp_path, replay_over_bill=1.2)
 
