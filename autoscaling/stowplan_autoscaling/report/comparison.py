@@ -35,6 +35,7 @@ from . import (
 from .advice_table import advice_section
 from .answer import html_of
 from .charts import Charts
+from .harm import harm_of
 from .markup import Markup, tag
 from .overview import before_and_after
 from .page import page
@@ -68,12 +69,13 @@ def page_of(
         comparison, steps = with_side_names(comparison, steps)
     runs = load_runs(comparison, folder)
     pods = {one.name: [read_pods(run.folder, one.candidate.placeholders) for run in one.runs] for one in runs}
+    harm = harm_of(comparison, runs)
     names = comparison.real_names
     comparison, advice = names.view(comparison), names.view(advice)
     runs = tuple(one.with_names(names) for one in runs)
     charts = Charts()
-    picture = node_map.build(comparison, folder, runs)
-    chart = None if comparison.nodes else before_and_after(comparison, charts)
+    picture = node_map.build(comparison, folder, runs, harm)
+    chart = None if comparison.nodes else before_and_after(comparison, harm, charts)
     if (two_weeks := weeks.build(comparison, charts)) is not None:
         chart = tag("div", chart, two_weeks)
     sections = [

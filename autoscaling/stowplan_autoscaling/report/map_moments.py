@@ -20,9 +20,11 @@ from stowplan_autoscaling.runs.measuring import read_measures
 from stowplan_autoscaling.runs.storage.comparison import ComparisonReport
 from stowplan_scheduler.timestamps import format_time, parse_time
 
+from .harm import Harm
 from .runs import CandidateRuns, RunFolder
 
 SNAPSHOT: Final = "Snapshot"
+PEAK: Final = "Peak"
 WORST: Final = "Worst"
 _NEAR_AVERAGE: Final = 0.5
 """A difference that is within this share of the average one is typical."""
@@ -38,17 +40,9 @@ class Moment(NamedTuple):
     """Why each node stays, by candidate and name. A run knows that only at the times of its checks."""
 
 
-def kept_by(cause: str, survey: Mapping[str, SurveyedNode]) -> list[str]:
-    """Return the nodes that a cause keeps."""
-    return [name for name, node in survey.items() if cause in causes_of(node)]
-
-
-def causes_of(node: SurveyedNode) -> list[str]:
-    """Return what keeps a node that could go, or could be cheaper."""
-    return sorted({blocker.cause for blocker in node.blockers}) if node.state != "needed" else []
-
-
-def moments_of(comparison: ComparisonReport, folder: Path, runs: Sequence[CandidateRuns]) -> list[Moment]:
+def moments_of(
+    comparison: ComparisonReport, folder: Path, runs: Sequence[CandidateRuns], harm: Harm | None
+) -> list[Moment]:
     """Return the snapshot, if the answer is about it, and some moments of the baseline and the best candidate."""
     moments = []
     if comparison.nodes and (snapshot := read_node_map(folder)) is not None:
@@ -59,11 +53,11 @@ def moments_of(comparison: ComparisonReport, folder: Path, runs: Sequence[Candid
     # The run of a change whose effect cannot be predicted would pass for a prediction.
     names = [comparison.baseline] if best.is_baseline or best.unknown_metrics else [comparison.baseline, best.name]
     if comparison.scope.is_whole_cluster and all(name in shown for name in names):
-        moments += _of_runs(comparison, {name: shown[name] for name in names})
+        moments += _of_runs(comparison, {name: shown[name] for name in names}, harm)
     return moments
 
 
-def _of_runs(comparison: ComparisonReport, runs: dict[str, RunFolder]) -> list[Moment]:
+def _of_runs(comparison: ComparisonReport, runs: dict[str, RunFolder], harm: Harm | None) -> list[Moment]:
     """Return nothing for runs that were stored before they described their nodes."""
     nodes = {name: measures.nodes for name, run in runs.items() if (measures := read_measures(str(run.folder)))}
     if not all(nodes.get(name) for name in runs):
@@ -74,7 +68,7 @@ def _of_runs(comparison: ComparisonReport, runs: dict[str, RunFolder]) -> list[M
     is_checked = np.isin(times, list(checks[comparison.baseline]))
     requested = _column(baseline, "cpu_requested").values
     chosen = {
-        "Peak": (_middle_of_largest(times, requested, is_checked), "when pods request most CPU"),
+        PEAK: (_middle_of_largest(times, requested, is_checked), "when pods request most CPU"),
         "End": (float(times[-1]), "at the end of the run"),
     }
     pending = _column(folders[-1], "pending").at(times)
@@ -85,7 +79,10 @@ def _of_runs(comparison: ComparisonReport, runs: dict[str, RunFolder]) -> list[M
         if apart.any():
             typical = _typical_time(folders, times, apart, is_checked)
             chosen = {"Typical": (typical, f"when the {what} differs roughly as much as on average"), **chosen}
-    if pending.max() > 0:
+    if harm and harm.excess and len(runs) > 1:
+        why = f"when the harm to {harm.workload or 'the cluster'} is greatest"
+        chosen[WORST] = _middle_of_largest(times, harm.excess.at(times), is_checked), why
+    elif pending.max() > 0:
         why = "when the change adds most Pending pods" if len(runs) > 1 else "when most pods are Pending"
         chosen[WORST] = _middle_of_largest(times, pending, is_checked), why
     for fullest in _fullest_checks(comparison, checks):
@@ -114,7 +111,7 @@ def _fullest_checks(
     for candidate in comparison.candidates:
         own = {} if comparison.nodes else checks.get(candidate.name, {})
         for cause in (finding.cause for finding in candidate.findings if finding.code == "node-kept"):
-            counts = {time: len(kept_by(cause, survey)) for time, survey in own.items()}
+            counts = {time: sum(cause in node.causes for node in survey.values()) for time, survey in own.items()}
             if most := max(counts.values(), default=0):
                 yield [time for time, count in counts.items() if count == most]
 

@@ -23,7 +23,8 @@ from stowplan_autoscaling.text.one_line import shortened
 
 from . import palette
 from .answer import Picture
-from .map_moments import SNAPSHOT, WORST, Moment, causes_of, kept_by, moments_of
+from .harm import Harm
+from .map_moments import PEAK, SNAPSHOT, WORST, Moment, moments_of
 from .markup import Markup, json_script, key, legend, tag
 from .runs import CandidateRuns
 
@@ -91,17 +92,21 @@ class _Shape(NamedTuple):
     why: int
 
 
-def build(comparison: ComparisonReport, folder: Path, runs: Sequence[CandidateRuns] = ()) -> Picture:
+def build(
+    comparison: ComparisonReport, folder: Path, runs: Sequence[CandidateRuns] = (), harm: Harm | None = None
+) -> Picture:
     """Return the map, or an empty picture if the results have no data for one. `comparison` has real names."""
-    moments = moments_of(comparison, folder, runs)
+    moments = moments_of(comparison, folder, runs, harm)
     if not moments:
         return Picture()
     titles = [moment.title for moment in moments]
-    has_harm = any(comparison.rulings_of(name, "harm") for name in moments[0].maps)
-    first = titles.index(WORST) if has_harm and WORST in titles else 0
+    opening = WORST if harm and harm.excess else PEAK
+    first = titles.index(opening) if harm and opening in titles else 0
     packer, colours = _Packer(comparison), palette.of_namespaces(comparison)
     packed = [packer.moment(moment) for moment in moments]
     findings = _findings(comparison, moments)
+    owners = {pod.owner for node_map in moments[first].maps.values() for pod in node_map.pods}
+    harmed = harm.workload if harm and harm.workload in comparison.real_names.view(list(owners)) else ""
     data = {
         "moments": packed,
         "firstMoment": first,
@@ -124,7 +129,7 @@ def build(comparison: ComparisonReport, folder: Path, runs: Sequence[CandidateRu
     content = tag(
         "div",
         tag("h3", "The nodes at one moment"),
-        _controls(titles, first, resources, list(findings)),
+        _controls(titles, first, resources, list(findings), harmed),
         _introduction(has_prices=any(node.monthly is not None for node_map in maps for node in node_map.nodes)),
         _usage_legend(),
         _namespace_legend(colours, {pod.namespace for node_map in maps for pod in node_map.pods}),
@@ -217,7 +222,7 @@ class _Packer:
             marks=[self.marks.setdefault(mark, len(self.marks)) for mark in marks],
             could_go=surveyed is not None and surveyed.state == "spare",
             why=stay_sentence(checked, self._comparison.node_groups) if checked else "" if is_real else _UNCHECKED,
-            causes=causes_of(checked) if checked else (),
+            causes=checked.causes if checked else (),
         )
 
     def _text(self, text: str) -> int:
@@ -261,7 +266,9 @@ def _findings(comparison: ComparisonReport, moments: Sequence[Moment]) -> dict[s
             objects = _objects(finding, comparison.nodes)
             cause = finding.cause if finding.code == "node-kept" else ""
             if cause:
-                counts = [len(kept_by(cause, moment.surveys[side])) for moment in moments[: 1 if objects else None]]
+                # Such a finding has objects only if it counts the nodes of the snapshot, which comes first.
+                surveys = [moment.surveys[side] for moment in (moments[:1] if objects else moments)]
+                counts = [sum(cause in node.causes for node in survey.values()) for survey in surveys]
             else:
                 counts = [len(on_map[side].intersection(objects)) for on_map in on_maps]
             if any(counts):
@@ -280,14 +287,16 @@ def _objects(finding: Finding, surveyed: Sequence[SurveyedNode]) -> Sequence[str
     """Return what a finding is about. For kept nodes, that is the nodes of the snapshot which it counts."""
     if finding.code != "node-kept":
         return finding.objects
-    kept = [node for node in surveyed if finding.cause in causes_of(node)]
+    kept = [node for node in surveyed if finding.cause in node.causes]
     if "further" in finding.evidence:
         # Such a finding leaves out the nodes that another cause keeps too.
-        kept = [node for node in kept if len(causes_of(node)) == 1]
+        kept = [node for node in kept if len(node.causes) == 1]
     return [f"Node {node.name}" for node in kept]
 
 
-def _controls(moments: Sequence[str], first: int, resources: Mapping[str, str], findings: Sequence[str]) -> Markup:
+def _controls(
+    moments: Sequence[str], first: int, resources: Mapping[str, str], findings: Sequence[str], wanted: str
+) -> Markup:
     times = [
         tag("button", title, type="button", data_moment=str(number), aria_pressed=_flag(number == first))
         for number, title in enumerate(moments)
@@ -310,9 +319,9 @@ def _controls(moments: Sequence[str], first: int, resources: Mapping[str, str], 
         tag("span", times, class_="buttons", role="group", aria_label="Moment") if len(times) > 1 else None,
         tag("span", amounts, class_="buttons", role="group", aria_label="Resource"),
         tag("span", colourings, class_="buttons", role="group", aria_label="Colours"),
-        tag("input", type="search", class_="map-search", placeholder=search, aria_label=search),
+        tag("input", type="search", class_="map-search", value=wanted, placeholder=search, aria_label=search),
         finding if findings else None,
-        tag("select", class_="map-list", aria_label="Node", autocomplete="off"),
+        tag("select", class_="map-list", aria_label="Node"),
         class_="controls",
     )
 

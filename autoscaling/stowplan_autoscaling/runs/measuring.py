@@ -100,6 +100,9 @@ class Measures(ReportPart, frozen=True, kw_only=True):
     misplacements: tuple[Misplacement, ...] = ()
     scale_ups: dict[str, ScaleUps] = {}
     """Every autoscaled workload has an entry, apart from placeholders."""
+    autoscaler_targets: dict[str, str] = {}
+    """The workload of each autoscaler. `demand_targets` has that of each demand."""
+    demand_targets: dict[str, str] = {}
 
 
 def measure(
@@ -156,6 +159,8 @@ def measure(
         usual_latencies=usual_latencies(folder, loaded, report.duration),
         most_nodes={pool.pool: pool.nodes.maximum for pool in report.pools},
         scale_ups=read_scale_ups(folder, served, _scaled_from_zero(loaded), report.reached),
+        autoscaler_targets=targets,
+        demand_targets={entry.name: str(entry.target) for entry in loaded.spec.demand if entry.target is not None},
         lagging_workers=lagging_workers(folder, loaded, report.duration),
         unused_commitment=unused_commitment(folder, loaded, transition.seconds if transition else 0.0, report.reached),
     )

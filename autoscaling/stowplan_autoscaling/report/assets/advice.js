@@ -32,7 +32,5 @@
   }));
   filter.addEventListener("input", () => { most = PAGE; show(); });
   more.addEventListener("click", () => { most += 5 * PAGE; show(); });
-  // When the reader comes back, the browser fills in the filter without an event.
-  window.addEventListener("pageshow", show);
   show();
 })();

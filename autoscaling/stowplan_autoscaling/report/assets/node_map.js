@@ -566,8 +566,10 @@
   }
 
   function search() {
-    const wanted = part("search").value.trim().toLowerCase(),
-      has = text => text.toLowerCase().includes(wanted);
+    const wanted = part("search").value.trim().toLowerCase();
+    // The whole name of a workload does not also find those that begin with it.
+    const isWhole = data.texts.some(text => text.toLowerCase() === wanted);
+    const has = text => (isWhole ? text.toLowerCase() === wanted : text.toLowerCase().includes(wanted));
     const isWanted = wanted ? pod => has(pod.name) || has(pod.owner) : null;
     highlight(part("search"), `names with "${wanted}"`, isWanted, node => has(node.name));
   }
@@ -606,12 +608,6 @@
     .forEach(one => one.addEventListener("click", () => showFinding(one.dataset.finding)));
   part("table").addEventListener("toggle", () => part("table").open && drawTable());
   root.addEventListener("keydown", event => event.key === "Escape" && state.selected && close());
-  // When the reader comes back, the browser fills in the controls without an event.
-  window.addEventListener("pageshow", event => {
-    if (event.persisted) return;
-    if (part("search").value) search();
-    else if (part("finding")?.value) showFinding(part("finding").value);
-  });
-  drawMap();
+  search();
   drawList();
 })();
