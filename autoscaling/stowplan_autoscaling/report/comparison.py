@@ -13,7 +13,6 @@ from stowplan_autoscaling.answer.parts import heading
 from stowplan_autoscaling.results.survey import read_cluster_name
 from stowplan_autoscaling.runs.measures.pods import read_pods
 from stowplan_autoscaling.runs.storage.comparison import ComparisonReport
-from stowplan_autoscaling.tuning.result import TuningReport
 
 from . import (
     backtest,
@@ -27,12 +26,10 @@ from . import (
     pending,
     supply,
     timeline,
-    tuning,
     verdict,
     waiting,
     weeks,
 )
-from .advice_table import advice_section
 from .answer import html_of
 from .charts import Charts
 from .harm import harm_of
@@ -46,6 +43,7 @@ from .steps import Steps
 
 if TYPE_CHECKING:
     from stowplan_autoscaling.drills import DrillReport
+    from stowplan_autoscaling.tuning.result import TuningReport
 
 _OF_NODES: Final = ("costs", "pending", "packing", "supply")
 """The sections that a small run has no figures for."""
@@ -98,12 +96,15 @@ def page_of(
         sections.insert(2, ("backtest", "Backtest", backtest.build(comparison, comparison.backtest, charts)))
     if (waits := jobs.build(comparison, runs)) is not None:
         sections.insert(2, ("jobs", "Jobs", waits))
+    # Advice and drills import the whole simulator, which takes longer than the rest of the page.
     if advice is not None:
-        curve = tuning.trade_off(advice, palette.of_candidates(comparison), charts)
+        from .advice_table import advice_section
+        from .tuning import trade_off
+
+        curve = trade_off(advice, palette.of_candidates(comparison), charts)
         content = advice_section(advice, folder, charts, curve, chart=chart, command=steps.tune_command)
         sections.insert(0, ("advice", "Advice", content))
     if drills is not None:
-        # The drills import the whole simulator, which takes longer than the rest of the page.
         from .drills import drill_sections
 
         sections[1:1] = drill_sections(drills, charts)

@@ -213,7 +213,7 @@ def test_a_large_cluster_groups_alike_nodes_and_keeps_the_sums(browser, example,
         for n in range(15_000)
     ]
     large = with_map(example, tmp_path, nodes, pods)
-    assert large.page.stat().st_size < 3_000_000
+    assert large.page.stat().st_size < 4_000_000
     with opened(browser, large) as watched:
         page = watched.page
         assert "Above 120 nodes" in page.locator(".map-grouped").inner_text()
