@@ -8,16 +8,18 @@ from dataclasses import replace
 from pathlib import Path
 from typing import Final, NamedTuple
 
+from stowplan_autoscaling.answer.patch_texts import read_patches
 from stowplan_autoscaling.ecosystem.real_names import RealNames
-from stowplan_autoscaling.edits.folders import PATCHES_FOLDER, UNDO_FOLDER
+from stowplan_autoscaling.edits.folders import PATCHES_FOLDER
 from stowplan_autoscaling.inputs.keys import Key
-from stowplan_autoscaling.text.blocks import Paragraph, Table
+from stowplan_autoscaling.text.blocks import Answer, Table
 from stowplan_autoscaling.text.durations import seconds
 from stowplan_autoscaling.tuning.answer import CONTAINER, answer_of
 from stowplan_autoscaling.tuning.curves import Replicas, WorkloadCurves, read_curves
 from stowplan_autoscaling.tuning.result import ContainerAdvice, ResourceAdvice, TuningReport
 from stowplan_autoscaling.tuning.rules import CPU, MEMORY
 from stowplan_autoscaling.tuning.settings import quantity
+from stowplan_autoscaling.tuning.shares import SHARE_TITLE, SavingShares
 from stowplan_autoscaling.tuning.usage import Curve
 
 from . import palette
@@ -49,29 +51,31 @@ _MEMORY: Final = _Resource(MEMORY, "Memory", "peak", "MiB", _MIB, _MIB)
 
 
 def advice_section(
-    report: TuningReport, folder: Path, charts: Charts, *more: Child, chart: Child = None, command: str = ""
+    report: TuningReport, folder: Path, charts: Charts, *more: Child, chart: Child = None, answer: Answer | None = None
 ) -> Markup:
-    """Return the section "Advice", with this table in the place of the terminal's. `command` wrote its patches."""
-    answer, names = answer_of(report, command, offers_merge=bool(command)), RealNames(report.rollouts)
+    """Return the section "Advice", with this table in the place of the terminal's. `answer` has the commands."""
+    answer = answer or answer_of(report)
+    names = RealNames(report.rollouts)
     blocks = [block for block in answer.blocks if not (isinstance(block, Table) and CONTAINER in block.columns)]
-    if command:
-        patches, undo = folder / PATCHES_FOLDER, folder / UNDO_FOLDER
-        blocks.append(Paragraph(f"The patches are in {patches}, and their undo is in {undo}."))
+    answer = replace(answer, blocks=blocks, patches=[read_patches(folder, PATCHES_FOLDER)] if report.changes else [])
     table = _table(names.view(report), names.view(read_curves(folder)), charts)
-    return answer_section("advice", replace(answer, blocks=blocks), *more, chart=chart, picture=Picture(table))
+    return answer_section("advice", answer, *more, chart=chart, picture=Picture(table))
 
 
 def _table(report: TuningReport, curves: dict[str, WorkloadCurves], charts: Charts) -> Child:
-    rows = list(_changed(report))
+    shares = SavingShares(report)
+    share_title = SHARE_TITLE if shares.of_changes else "Share of cuts"
+    rows = list(_changed(report, shares))
     if not rows:
         return None
     has_replicas = any(row.hpa_edits or curves.get(row.workload, _NO_CURVES).replicas for row in rows)
-    titles = ["Container", "CPU request", "Memory request", *(["Replicas"] if has_replicas else []), "Share of cuts"]
+    titles = ["Container", "CPU request", "Memory request", *(["Replicas"] if has_replicas else []), share_title]
     repaired = {change.subject for change in report.changes if change.is_repair}
     body = []
     # A repair matters more than any saving.
     for row in sorted(rows, key=lambda row: row.workload not in repaired):
         own, name = curves.get(row.workload, _NO_CURVES), Key.parse(row.workload)
+        share = shares.text(shares.of_containers.get(row, 0.0)) if shares.of_changes else f"{row.share:.0%}"
         heading = [name.path, tag("small", f"{name.kind}, container {row.container}")]
         body.append(
             tag(
@@ -86,13 +90,14 @@ def _table(report: TuningReport, curves: dict[str, WorkloadCurves], charts: Char
                 _resource_cell(_CPU, row.cpu, own.cpu.get(row.container), charts),
                 _resource_cell(_MEMORY, row.memory, own.memory.get(row.container), charts),
                 _replicas_cell(row, own.replicas, charts) if has_replicas else None,
-                tag("td", f"{row.share:.0%}", data_label="Share of cuts", data_value=str(row.share)),
+                tag("td", share, data_label=share_title, data_value=str(row.share)),
             )
         )
     head = tag("tr", [tag("th", tag("button", title, type="button"), scope="col") for title in titles])
     search = "Filter by name"
     return tag(
         "div",
+        tag("h3", "Requests"),
         tag(
             "div",
             tag("input", type="search", placeholder=search, aria_label=search),
@@ -107,7 +112,7 @@ def _table(report: TuningReport, curves: dict[str, WorkloadCurves], charts: Char
     )
 
 
-def _changed(report: TuningReport) -> Iterator[ContainerAdvice]:
+def _changed(report: TuningReport, shares: SavingShares) -> Iterator[ContainerAdvice]:
     """Yield the containers whose resources change, and the first one of a workload whose autoscaler does."""
     seen = set()
     for row in report.containers:
@@ -115,7 +120,8 @@ def _changed(report: TuningReport) -> Iterator[ContainerAdvice]:
             (amounts.request, amounts.limit) != (amounts.advised_request, amounts.advised_limit)
             for amounts in (row.cpu, row.memory)
         )
-        if is_resized or row.share > 0 or (row.hpa_edits and row.workload not in seen):
+        has_share = row.share > 0 or bool(shares.of_containers.get(row))
+        if is_resized or has_share or (row.hpa_edits and row.workload not in seen):
             seen.add(row.workload)
             yield row
 

@@ -8,6 +8,8 @@ from dataclasses import replace
 from itertools import takewhile
 from typing import Final, NamedTuple
 
+from stowplan_autoscaling.answer.patch_texts import MOST_LINES
+from stowplan_autoscaling.judge.amounts import counted
 from stowplan_autoscaling.text.blocks import (
     BAR_SIGNS,
     Answer,
@@ -18,6 +20,7 @@ from stowplan_autoscaling.text.blocks import (
     FindingList,
     Listing,
     Paragraph,
+    PatchTexts,
     Section,
     Table,
     size_of,
@@ -31,10 +34,12 @@ _MOST_FOLDS: Final = 3
 _CHIPS: Final = {"": "", "good": "good", "doubtful": "bad", "bad": "bad"}
 _OUTCOMES: Final = {"good": "better", "bad": "worse"}
 _CODE: Final = re.compile(r"`([^`]+)`")
-_NEEDS_INPUT: Final = (
-    "Add the options that named this cluster, such as --snapshot or --example. Without them, the command reads the "
-    "cluster of your kubeconfig."
-)
+_PLACEHOLDERS: Final = {
+    "CONTEXT": "Replace CONTEXT with this cluster's context in your kubeconfig.",
+    "...": "Replace each ... with your own value. This page names no server, and holds no credential.",
+}
+_OPEN_LINES: Final = 40
+"""Patches are folded if together they have more lines."""
 _BAR_COLOURS: Final = ("var(--link)", "var(--soft)", "var(--line)")
 _BAR_UNIT: Final = 0.5
 """The width in em of one character of a bar."""
@@ -74,15 +79,23 @@ def answer_section(
         "section",
         tag("h2", identity.capitalize(), id=f"{identity}-title", class_="unseen"),
         [_unfolded(each, dots, picture.findings) for each in top],
+        # The patches follow the next step, which is the last block.
+        _patches(answer.patches) if is_picture_last else None,
         picture.content,
         tag("div", left, chart, class_="beside"),
-        [_unfolded(each, dots, picture.findings) for each in blocks[len(top) + len(lists) :]],
+        [_unfolded(_with_title(each), dots, picture.findings) for each in blocks[len(top) + len(lists) :]],
+        None if is_picture_last else _patches(answer.patches),
         _details(answer.folded, dots, picture.findings),
         more,
         id=identity,
         class_="answer",
         aria_labelledby=f"{identity}-title",
     )
+
+
+def _with_title(block: Block) -> Block:
+    """Give a table a title if it lacks one, or it would seem to belong to the heading above it."""
+    return replace(block, title=block.columns[0].title) if isinstance(block, Table) and not block.title else block
 
 
 def html_of(blocks: Sequence[Block]) -> Child:
@@ -169,12 +182,33 @@ def _card(card: FindingCard, findings: Sequence[str]) -> Markup:
 
 
 def _command(command: str) -> Child:
-    """Return a command to copy. The page does not know the options that named the cluster, and says so."""
+    """Return a command to copy, and what to put in for its placeholders."""
     if not command:
         return None
-    needs_input = command.startswith("stowplan ")
-    code, button = tag("code", with_context(command), class_="command"), tag("button", "Copy", type="button")
-    return [tag("div", code, button, class_="copy"), tag("p", _NEEDS_INPUT, class_="note") if needs_input else None]
+    command = with_context(command)
+    notes = [tag("p", note, class_="note") for word, note in _PLACEHOLDERS.items() if word in command.split()]
+    return [_to_copy(tag("code", command, class_="command")), notes]
+
+
+def _to_copy(content: Markup) -> Markup:
+    return tag("div", content, tag("button", "Copy", type="button"), class_="copy")
+
+
+def _patches(folders: Sequence[PatchTexts]) -> Child:
+    """Return a fold for each folder, with the text of its files."""
+    is_open = sum(patch.count("\n") for folder in folders for patch in folder.texts.values()) <= _OPEN_LINES
+    folds = []
+    for path, texts, left_out in folders:
+        files = [[tag("p", tag("code", name)), _to_copy(tag("pre", patch))] for name, patch in texts.items()]
+        limit = (
+            f"This page leaves out {counted(left_out, 'file')}. It shows at most {MOST_LINES:,} lines of a folder, "
+            "and no manifest with a value that may be secret."
+        )
+        note = tag("p", limit, class_="note") if left_out else None
+        if texts or left_out:
+            summary = tag("summary", "The text of ", tag("code", path), f" ({counted(len(texts) + left_out, 'file')})")
+            folds.append(tag("details", summary, note, files, class_="patches", open=is_open))
+    return folds
 
 
 def with_code(sentence: str) -> Child:

@@ -102,7 +102,7 @@ def page_of(
         from .tuning import trade_off
 
         curve = trade_off(advice, palette.of_candidates(comparison), charts)
-        content = advice_section(advice, folder, charts, curve, chart=chart, command=steps.tune_command)
+        content = advice_section(advice, folder, charts, curve, chart=chart, answer=steps.advice)
         sections.insert(0, ("advice", "Advice", content))
     if drills is not None:
         from .drills import drill_sections

@@ -23,7 +23,7 @@ def first_answer_page(
     """Return the page with the advice, if there is any, and the cluster's findings and costs, if they are known."""
     sections, charts = [], Charts()
     if advice is not None:
-        sections.append(("advice", "Advice", advice_section(advice, folder, charts, command=steps.tune_command)))
+        sections.append(("advice", "Advice", advice_section(advice, folder, charts, answer=steps.advice)))
     if comparison.seeds:
         answer, named = steps.answer_of(comparison), comparison.real_names.view(comparison)
         sections.append(

@@ -2,28 +2,36 @@
 
 from __future__ import annotations
 
+from collections.abc import Sequence
 from typing import NamedTuple
 
 from stowplan_autoscaling.answer.change_answer import answer_of
 from stowplan_autoscaling.answer.finding_cards import Patches
+from stowplan_autoscaling.answer.patch_texts import with_patches
 from stowplan_autoscaling.answer.repeating import Asked
 from stowplan_autoscaling.runs.storage.comparison import ComparisonReport
-from stowplan_autoscaling.text.blocks import Answer
+from stowplan_autoscaling.text.blocks import Answer, PatchTexts
+from stowplan_autoscaling.text.kubectl import UNKNOWN_CONTEXT
 
 
 class Steps(NamedTuple):
-    """`asked` and `fixes` are those of the terminal's answer. `tune_command` repeats a `tune` that wrote patches.
+    """A page has the terminal's commands. Their `options` name the cluster's files, but no server and no context.
 
-    Pages are shared, so none of them has the options that name a cluster.
+    `asked`, `fixes` and `patches` belong to the answer about the comparison. `advice` is the answer of `tune`.
     """
 
+    options: Sequence[str] = UNKNOWN_CONTEXT
     asked: Asked | None = None
     fixes: Patches | None = None
-    tune_command: str = ""
+    patches: Sequence[PatchTexts] = ()
+    advice: Answer | None = None
 
     def answer_of(self, comparison: ComparisonReport, *, with_costs: bool = False) -> Answer:
         """Return the answer about a comparison, with these steps."""
-        return answer_of(comparison, with_costs=with_costs, patches=self.fixes, asked=self.asked)
+        answer = answer_of(
+            comparison, with_costs=with_costs, options=self.options, patches=self.fixes, asked=self.asked
+        )
+        return with_patches(answer, self.patches)
 
 
 NO_STEPS = Steps()

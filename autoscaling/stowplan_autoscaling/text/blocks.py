@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Sequence
+from collections.abc import Mapping, Sequence
 from dataclasses import KW_ONLY, dataclass, replace
 from itertools import zip_longest
 from typing import Final, Literal, NamedTuple
@@ -165,6 +165,14 @@ Section = Listing | Table | FindingList
 Block = Paragraph | Section
 
 
+class PatchTexts(NamedTuple):
+    """The texts of the files at `path` by name, and the number of its files that are left out."""
+
+    path: str
+    texts: Mapping[str, str]
+    left_out: int
+
+
 @dataclass(frozen=True, slots=True)
 class Answer:
     """An Answer has its blocks in reading order; empty ones are not printed. The terminal aims at `lines` lines."""
@@ -172,6 +180,8 @@ class Answer:
     title: str
     blocks: Sequence[Block]
     lines: int = 30
+    patches: Sequence[PatchTexts] = ()
+    """The files that its steps name. Only the report shows them, since its reader may not have the files."""
 
     @property
     def filled(self) -> list[Block]:

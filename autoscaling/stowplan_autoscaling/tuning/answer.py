@@ -22,6 +22,7 @@ from .result import ChangeReport, ContainerAdvice, ResourceAdvice, TuningReport
 from .rules import CPU, MEMORY
 from .sentences import totals
 from .settings import quantity
+from .shares import SHARE_TITLE, SavingShares
 from .usage import DAY
 from .wording import BY_HAND, COVERAGE, ELSEWHERE, LEFT_ALONE, NOT_PATCHED, evidence, how_to_resume, notes
 
@@ -104,19 +105,26 @@ def remarks_of(report: TuningReport, more_doubts: Sequence[str] = ()) -> list[Bl
             # What the patches need from the user is never cut.
             blocks.append(Listing(title, items, most={BY_HAND: None, ELSEWHERE: _CHANGES}.get(title, _NOTES)))
     doubts = [*more_doubts, *_doubts(report)]
-    savings = [
-        [Cell(change.subject), Cell(change.text), Cell(change.reason)]
-        for change in report.changes
-        if not change.is_repair
-    ]
     gaps = report.coverage.gaps if report.coverage else ()
     return [
         *blocks,
         Listing("Not certain", [*doubts, *report.caveats], most=len(doubts) + 1, least=max(len(doubts), 1)),
-        Table("Reasons for the savings", _REASONS, savings, is_folded=True),
+        _reasons(report),
         Listing("Minor gaps", [sentence(gap.reason, gap.remedy) for gap in gaps if gap.is_minor], is_folded=True),
         Listing("Evidence", _evidence(report), is_folded=True),
     ]
+
+
+def _reasons(report: TuningReport) -> Table:
+    """Return each change that is no repair, with its share of the saving if there is one."""
+    shares = SavingShares(report)
+    rows = []
+    for change in report.changes:
+        if not change.is_repair:
+            share = [Cell(shares.text(shares.of_changes.get(change, 0.0)))] if shares.of_changes else []
+            rows.append([Cell(change.subject), Cell(change.text), Cell(change.reason), *share])
+    columns = (*_REASONS, Column(SHARE_TITLE, "figure")) if shares.of_changes else _REASONS
+    return Table("Reasons for the savings", columns, rows, is_folded=True)
 
 
 def _headline(report: TuningReport) -> Paragraph:
@@ -174,11 +182,10 @@ def _next_step(report: TuningReport, command: str) -> Paragraph:
         return Paragraph(resume, is_apart=True)
     if not command:
         return Paragraph("")
-    command += " --quick --merge-into PATH" if report.is_quick else " --merge-into PATH"
     return Paragraph(
         "Next: write the advice into PATH, your folder of manifests or your Helm values file.",
         is_apart=True,
-        command=command,
+        command=f"{command} --merge-into PATH",
     )
 
 
@@ -189,7 +196,7 @@ def _repair(report: TuningReport, change: ChangeReport) -> str:
 
 
 def _requests(report: TuningReport) -> Table:
-    """Return the table by container. It shows no amounts of money, as one patch alone may remove no node."""
+    """Return the table by container. A terminal has no room in it for the shares of the saving."""
     columns = [
         CONTAINER,
         Column("CPU request", "value"),
@@ -217,7 +224,7 @@ def _requests(report: TuningReport) -> Table:
         if shows_history:
             texts.append(f"{length / DAY:.1f}")
         rows.append([Cell(text) for text in texts])
-    return Table("", columns, rows, most=_CONTAINERS, is_plain=True)
+    return Table("Requests", columns, rows, most=_CONTAINERS, is_plain=True)
 
 
 def _container_name(report: TuningReport, row: ContainerAdvice) -> str:
@@ -238,7 +245,7 @@ def _autoscalers(report: TuningReport) -> Table:
         texts = [f"{own[field].before} → {own[field].after}" if field in own else "-" for field in fields]
         rows.append([Cell(text) for text in (Key.parse(workload).path, *texts)])
     columns = [Column("HPA", "name"), *(Column(title, "value") for title in titles)]
-    return Table("", columns, rows, most=_CHANGES, is_plain=True)
+    return Table("Autoscalers", columns, rows, most=_CHANGES, is_plain=True)
 
 
 def _is_changed(row: ContainerAdvice) -> bool:
@@ -257,11 +264,12 @@ def _from_to(resource: str, before: int, after: int) -> str:
 def _other_changes(report: TuningReport) -> list[str]:
     """Return what the tables lack: settings of the cluster, and limits."""
     lines = []
+    shares = SavingShares(report)
     for change in report.changes:
         if change.is_cluster_setting:
             line = f"{change.subject}: {change.text}."
-            if report.saving:
-                line += f" That saves {money(report.saving * change.share, report.currency)} a month."
+            if change in shares.of_changes:
+                line += f" That saves {shares.text(shares.of_changes[change])} a month."
             lines.append(line)
     for row in report.containers:
         resources: dict[str, ResourceAdvice] = {CPU: row.cpu, MEMORY: row.memory}

@@ -56,7 +56,7 @@ def merge_answer(merge: Merge, report: TuningReport | None = None) -> Answer:
         Listing("Not edited", [sentence(text) for text in not_edited(merge)], most=_ITEMS, least=3),
         *remarks,
         Listing("Edited values", merge.merged, is_folded=True),
-        Paragraph(_next_step(merge), is_apart=True),
+        step_after(merge),
     ]
     return Answer("merged advice", blocks, lines=_LINES)
 
@@ -179,6 +179,11 @@ def _without_notes_on_held_releases(report: TuningReport, merge: Merge) -> Tunin
 
     subjects = {release.described for release in held()}
     return replace(report, by_hand=tuple(note for note in report.by_hand if note.subject not in subjects))
+
+
+def step_after(merge: Merge) -> Paragraph:
+    """Return the next step, which is empty if nothing was edited."""
+    return Paragraph(_next_step(merge), is_apart=True)
 
 
 def _next_step(merge: Merge) -> str:

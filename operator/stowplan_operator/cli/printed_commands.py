@@ -3,8 +3,10 @@
 from __future__ import annotations
 
 import os
-from collections.abc import Collection, Mapping
+from collections.abc import Collection, Mapping, Sequence
 from contextlib import suppress
+from copy import copy
+from itertools import pairwise
 from typing import TYPE_CHECKING, Any, Final, Literal
 
 import click
@@ -29,6 +31,14 @@ _BESIDE_RECORDING: Final = ("prices", "catalog", "scheduler_config")
 """These options still count when a recording takes the place of the live sources."""
 
 
+def without_servers(words: Sequence[str]) -> list[str]:
+    """Return options with "..." for each URL, and for each value that says how to reach Prometheus."""
+    return [
+        "..." if "://" in word or (flag.startswith("--prometheus-") and flag != "--prometheus-timeout") else word
+        for flag, word in pairwise(["", *words])
+    ]
+
+
 class PrintedCommands:
     """The sources and the context of the running command. `names` are its parameters that name the sources."""
 
@@ -37,7 +47,14 @@ class PrintedCommands:
         self._names = set(names) - {"context", "kubeconfig"}
         self._given: Recording | None = None
         self._kept: Recording | None = None
+        self.is_shared = False
         self.context: str | None = ctx.params["context"]
+
+    def for_page(self) -> PrintedCommands:
+        """Return the commands for a report, which others read. They name files, but no server and no context."""
+        shared = copy(self)
+        shared.is_shared = True
+        return shared
 
     def inputs(self, options: Mapping[str, Any]) -> Inputs:
         """Return the sources to read, and settle their context, since another one may be current later."""
@@ -69,6 +86,10 @@ class PrintedCommands:
 
     def _cluster_options(self) -> list[str]:
         """Return --context and --kubeconfig, as far as they are known."""
+        if self.is_shared:
+            # A context may hold an account or a user. A recording needs one only for the settings of that context.
+            is_needed = self._given is None or self._ctx.params["context"]
+            return list(UNKNOWN_CONTEXT) if self.context and is_needed else []
         words = ["--context", self.context] if self.context else []
         kubeconfig = self._ctx.params["kubeconfig"]
         # The variable may have been set for this command alone, and many files call their context "default".
@@ -78,10 +99,16 @@ class PrintedCommands:
 
     def kubectl_options(self) -> list[str]:
         """Return the options that select the cluster, with a placeholder if its context is not known."""
+        if self.is_shared:
+            return list(UNKNOWN_CONTEXT)
         return self._cluster_options() if self.context else [*UNKNOWN_CONTEXT, *self._cluster_options()]
 
     def source_options(self, command: CommandName) -> list[str]:
         """Return the options with which a command reads the same cluster. They hold no credentials."""
+        words = self._source_options(command)
+        return without_servers(words) if self.is_shared else words
+
+    def _source_options(self, command: CommandName) -> list[str]:
         is_same_command = command == self._ctx.command.name
         beside = spelled_options(self._ctx, _BESIDE_RECORDING)
         if self._ctx.params["example"]:
@@ -93,7 +120,7 @@ class PrintedCommands:
             return [
                 "--snapshot",
                 self._kept.path,
-                *self._cluster_options(),
+                *(() if self.is_shared else self._cluster_options()),
                 *beside,
                 *repeated_options(self._ctx, ["no_peak"]),
             ]

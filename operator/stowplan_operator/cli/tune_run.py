@@ -8,7 +8,7 @@ import sys
 import time
 from collections.abc import Callable, Iterator, Mapping
 from contextlib import ExitStack, contextmanager
-from dataclasses import fields
+from dataclasses import fields, replace
 from functools import partial
 from pathlib import Path
 from typing import Any, Final
@@ -22,11 +22,12 @@ from stowplan_autoscaling.experiment import ExecutorError, WorkerLostError
 from stowplan_autoscaling.runs.executors.runner import Progress, RunFailedError
 from stowplan_autoscaling.runs.measures.run_tables import DamagedTableError
 from stowplan_autoscaling.runs.storage.comparison import COMPARISON_FILE
+from stowplan_autoscaling.text.blocks import Answer, Paragraph
 from stowplan_autoscaling.text.markdown import markdown
 from stowplan_autoscaling.tuning import Budget, Rules, TuningReport
 from stowplan_autoscaling.tuning.answer import answer_of, provisional_answer
 from stowplan_autoscaling.tuning.containers import csv_of
-from stowplan_autoscaling.tuning.merge_answer import merge_answer
+from stowplan_autoscaling.tuning.merge_answer import merge_answer, step_after
 from stowplan_operator.garbage import relax_collector
 from stowplan_operator.planning.advice import REPORT_PAGE, write_page
 from stowplan_operator.planning.driver import advised
@@ -99,7 +100,8 @@ def run_tune(options: Mapping[str, Any], commands: PrintedCommands, *, has_histo
             _print(result, merge, options, commands)
             if not options["no_report"]:
                 with _errors(root), optional_report(root / REPORT_PAGE):
-                    write_page(result, root, shlex.join(["stowplan", "tune", *options["repeated_options"]]))
+                    shared = commands.for_page()
+                    write_page(result, root, _page_answer(result, merge, options, shared), _plan_options(shared))
     return terminal.stop.exit_code if terminal.is_stopped() else 0
 
 
@@ -154,6 +156,34 @@ def _errors(root: Path) -> Iterator[None]:
         raise Failure(f"--executor: {error}") from None
 
 
+def _plan_options(commands: PrintedCommands) -> list[str]:
+    return [*commands.source_options("plan"), "--quick"]
+
+
+def _advice(result: TuningReport, options: Mapping[str, Any], commands: PrintedCommands) -> Answer:
+    """Return the advice with the commands that merge it, and that plan what its patches lack."""
+    words = ["stowplan", "tune", *commands.source_options("tune"), *options["repeated_options"]]
+    if result.is_quick:
+        words.append("--quick")
+    offers_merge = Path(options["results"], PATCHES_FOLDER).exists() and not options.get("merge_into")
+    plan = shlex.join(["stowplan", "plan", *_plan_options(commands)])
+    return answer_of(result, shlex.join(words), offers_merge=offers_merge, plan_command=plan)
+
+
+def _page_answer(
+    result: TuningReport, merge: Merge | None, options: Mapping[str, Any], commands: PrintedCommands
+) -> Answer:
+    """Return the advice for the report, with the step that follows a merge, and the folders of its patches."""
+    answer = _advice(result, options, commands)
+    blocks = list(answer.blocks)
+    if merge is not None:
+        blocks.append(step_after(merge))
+    patches, undo = (Path(options["results"], folder) for folder in (PATCHES_FOLDER, UNDO_FOLDER))
+    if patches.exists():
+        blocks.append(Paragraph(f"The patches are in {patches}, and their undo is in {undo}."))
+    return replace(answer, blocks=blocks)
+
+
 def _print(result: TuningReport, merge: Merge | None, options: Mapping[str, Any], commands: PrintedCommands) -> None:
     root = Path(options["results"])
     with reader_may_leave():
@@ -162,13 +192,10 @@ def _print(result: TuningReport, merge: Merge | None, options: Mapping[str, Any]
             paths = {"patches": str(root / PATCHES_FOLDER)} if has_patches else {"results": str(root)}
             if (root / COMPARISON_FILE).exists() and not options["no_report"]:
                 paths["report"] = str(root / REPORT_PAGE)
-            command = shlex.join(["stowplan", "tune", *commands.source_options("tune"), *options["repeated_options"]])
             if merge is not None and (has_patches or merge.changed):
                 answer = merge_answer(merge, result)
             else:
-                plan = shlex.join(["stowplan", "plan", *commands.source_options("plan"), "--quick"])
-                offers_merge = has_patches and not options.get("merge_into")
-                answer = answer_of(result, command, offers_merge=offers_merge, plan_command=plan)
+                answer = _advice(result, options, commands)
             print_answer(answer, sys.stdout, paths, details=options["details"], commands=commands)
         elif options["output"] == "markdown":
             click.echo(markdown(answer_of(result)).encode(), nl=False)

@@ -69,7 +69,8 @@ def run_request(request: Request, folder: Path, progress: Progress | None = None
             outcome = gate_outcome(answer.report, trial, listener.gate_runs, is_live=request.live is not None)
         outcome = with_drills(outcome, answer.drills, is_gate=trial is not None, has_change=scenario.has_change)
         progress.step("writing the report", 0)
-        return _with_page(_with_patches(outcome, answer.results), answer.report, Path(answer.results), answer.drills)
+        outcome = _with_patches(outcome, answer.results)
+        return _with_page(outcome, request.name, answer.report, Path(answer.results), answer.drills)
 
 
 def _review(request: Request, scenario: Scenario, listener: Listener, progress: Progress) -> Outcome:
@@ -80,7 +81,7 @@ def _review(request: Request, scenario: Scenario, listener: Listener, progress: 
         assert answer.cluster is not None
         outcome = _with_patches(review_outcome(answer), answer.results)
         progress.step("writing the report", 0)
-        return _with_page(outcome, answer.cluster, Path(answer.results), None, answer.tuning)
+        return _with_page(outcome, request.name, answer.cluster, Path(answer.results), None, answer.tuning)
 
 
 class _Following(Listener):
@@ -168,6 +169,7 @@ def _with_patches(outcome: Outcome, results: str) -> Outcome:
 
 def _with_page(
     outcome: Outcome,
+    name: str,
     report: ComparisonReport,
     results: Path,
     drills: DrillReport | None = None,
@@ -175,7 +177,10 @@ def _with_page(
 ) -> Outcome:
     from stowplan_autoscaling.report.write import render
 
-    page = gzip.compress(render(report, results, advice, drills).encode(), compresslevel=6, mtime=0)
+    from .page_steps import page_steps
+
+    text = render(report, results, advice, drills, steps=page_steps(name, results, advice))
+    page = gzip.compress(text.encode(), compresslevel=6, mtime=0)
     if len(page) <= MAX_REPORT_BYTES:
         return msgspec.structs.replace(outcome, report=page)
     warning = f"the report is not kept: it has more than {MAX_REPORT_BYTES >> 20}Mi compressed"

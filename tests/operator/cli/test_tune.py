@@ -52,8 +52,9 @@ def test_the_results_are_an_ordinary_comparison_and_too_small_a_budget_leaves_no
     assert len(done.stdout.splitlines()) <= 40
     page = (out / "report.html").read_text()
     assert "Cost against risk" in page
-    assert "--merge-into PATH" in page
+    assert next(line for line in done.stdout.splitlines() if line.endswith("--merge-into PATH")) in page
     assert f"their undo is in {out / 'undo'}" in page
+    assert "--patch-file horizontalpodautoscaler_shop_web.yaml" in page
     assert "Ready replicas over 30 min" in page
     patches = files_of(out / "patches")
     assert json.loads((out / "undo/edits.json").read_bytes())["objects"][0]["target"][2] == "web"

@@ -165,6 +165,14 @@ def test_no_hidden_value_reaches_the_status_or_the_report(run):
     assert "hunter2" not in json.dumps(result_of(outcome)) + gzip.decompress(outcome.report).decode()
 
 
+@pytest.mark.slow
+def test_the_report_has_the_patches_and_the_command_that_saves_them(run):
+    page = gzip.decompress(run(example(change={"set": ["hpa/web:min=12"]}), has_page=True).report).decode()
+    assert "apply the patches in stowplan-x/patches/proposed" in page
+    assert ">stowplan report x --context CONTEXT<" in page
+    assert "minReplicas: 12" in page
+
+
 def test_a_pool_that_the_spec_replaces_is_not_evaluated(run):
     pool = {"apiVersion": "karpenter.sh/v1", "kind": "NodePool", "metadata": {"name": "general"}}
     pool["spec"] = {"limits": {"cpu": 2}, "template": {"spec": {"requirements": []}}}
