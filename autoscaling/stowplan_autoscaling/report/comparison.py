@@ -96,7 +96,7 @@ def page_of(
         sections.insert(2, ("backtest", "Backtest", backtest.build(comparison, comparison.backtest, charts)))
     if (waits := jobs.build(comparison, runs)) is not None:
         sections.insert(2, ("jobs", "Jobs", waits))
-    # Advice and drills import the whole simulator, which takes longer than the rest of the page.
+    # Importing the packages of advice and drills takes as long as writing a page without them.
     if advice is not None:
         from .advice_table import advice_section
         from .tuning import trade_off

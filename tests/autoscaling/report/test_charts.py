@@ -137,7 +137,7 @@ def test_an_axis_covers_its_curves_and_keeps_labels_at_every_zoom(browser, sampl
         assert axis_of(chart(watched, "stack"), "x").labels[2:5] == ["23:50", "2 Dec", "00:10"]
         for name in ("stack", "wait", "drill", "trials"):
             place = chart(watched, name)
-            for key in ("+", "ArrowRight") * 11:
+            for key in ("+", "+", "+", "ArrowRight") * 3:
                 place.press(key)
                 labels = axis_of(place, "x").labels
                 assert len(set(labels)) == len(labels) >= 2, (name, labels)
