@@ -85,10 +85,10 @@ def test_the_report_has_code_as_code_and_links_the_card_to_the_map():
     assert 'data-finding="1"' in page
 
 
-@pytest.mark.parametrize(("command", "needs_input"), [("stowplan plan --set a=b", True), ("kubectl get pods", False)])
-def test_the_report_says_which_input_a_command_needs(command, needs_input):
+@pytest.mark.parametrize(("command", "has_note"), [("stowplan plan --example", False), ("kubectl get pods", True)])
+def test_the_report_explains_a_placeholder_only_if_a_command_has_one(command, has_note):
     page = answer_section("verdict", Answer("plan", [Paragraph("Next: run it.", command=command)]))
-    assert ("such as --snapshot or --example" in page) == needs_input
+    assert ("Replace CONTEXT" in page) == has_note
 
 
 def test_findings_beyond_the_first_keep_their_numbers():
