@@ -180,6 +180,7 @@ const figures = (function () {
       const major_label_policy = new Bokeh.NoOverlap({min_distance: axis === plot.xaxes[0] ? 10 : 0});
       axis.setv({major_label_policy, major_label_text_font_size: "11px", major_tick_in: 0, minor_tick_line_color: null});
     }
+    plot.axis.major_label_text_font = "system-ui, sans-serif";
     plot.xgrid.visible = false;
     plot.yaxis.axis_line_color = null;
     if (hasLevels) {

@@ -89,7 +89,7 @@ const drawnCharts = (function () {
     surface.addEventListener("pointerdown", event => {
       if (event.button !== 0) return;
       surface.setPointerCapture(event.pointerId);
-      place.focus({preventScroll: true});
+      place.focus({preventScroll: true, focusVisible: false});
       pressedAt = leftOf(event);
       point(event);
     });
