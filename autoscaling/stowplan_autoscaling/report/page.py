@@ -5,6 +5,7 @@ from __future__ import annotations
 from datetime import date
 from importlib.metadata import distribution
 from importlib.resources import files
+from pathlib import Path
 from typing import Final
 
 from stowplan_scheduler import __version__
@@ -62,8 +63,8 @@ def page(
 def _chart_scripts(charts: Charts) -> Child:
     """Return the charts' data, BokehJS with its API, and the scripts that draw the one with the other."""
     # Importing the package would take longer than writing the page, so only its files are read.
-    bokeh = distribution("bokeh")
-    bundles = [bokeh.locate_file(f"bokeh/server/static/js/{name}.min.js") for name in ("bokeh", "bokeh-api")]
+    folder = Path(str(distribution("bokeh").locate_file("bokeh/server/static/js")))
+    bundles = [folder / "bokeh.min.js", folder / "bokeh-api.min.js"]
     library = [_script(bundle.read_text(encoding="utf-8")) for bundle in bundles]
     return [charts.script(), library, _script(asset("chart_figures.js")), _script(asset("charts.js"))]
 
