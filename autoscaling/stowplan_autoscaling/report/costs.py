@@ -29,6 +29,8 @@ def build(comparison: ComparisonReport, charts: Charts) -> Markup:
     candidates = sorted(comparison.candidates, key=lambda each: each is not first)
     shown = [Tab(each.name, _tables(comparison, each, is_first=each is first)) for each in candidates]
     changes = f' Differences from "{comparison.baseline}" are in brackets.' if len(shown) > 1 else ""
+    if len(shown) > 1 and comparison.backtest is not None:
+        changes += " The amounts begin from the recorded bill, so their sum can differ from the simulated cost above."
     box = tag("input", type="checkbox", class_="share-out")
     share_out = tag("p", tag("label", box, " Share out the unallocated cost, in proportion to each row's own"))
     return section(
