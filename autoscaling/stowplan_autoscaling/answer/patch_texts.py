@@ -2,12 +2,14 @@
 
 from __future__ import annotations
 
-from collections.abc import Callable, Iterable, Sequence
-from dataclasses import replace
+from collections.abc import Callable, Sequence
 from pathlib import Path
 from typing import Final
 
-from stowplan_autoscaling.text.blocks import Answer, FindingList, Paragraph, PatchTexts
+from stowplan_autoscaling.runs.storage.comparison import ComparisonReport
+from stowplan_autoscaling.text.blocks import PatchTexts
+
+from .verdict import is_open
 
 MOST_LINES: Final = 2000
 """A report has at most so many lines of one folder."""
@@ -21,18 +23,14 @@ def read_patches(results: Path, folder: str) -> PatchTexts:
     return read_texts(folder, files, lambda file: file.read_text(encoding="utf-8", errors="replace"))
 
 
-def with_patches(answer: Answer, patches: Iterable[PatchTexts]) -> Answer:
-    """Return an answer with the patches whose path its next step or a finding's command names.
+def candidate_to_apply(report: ComparisonReport) -> str | None:
+    """Return the only change or the best one, unless it does harm or is not evaluated.
 
-    So nothing to apply stands under "do not apply it", and of several alternatives only the chosen one is shown.
+    A report has only the patches of this one, so that nothing to apply stands under "do not apply it".
     """
-    steps = []
-    for block in answer.blocks:
-        if isinstance(block, Paragraph) and block.text.startswith("Next:"):
-            steps += [block.text, block.command]
-        elif isinstance(block, FindingList):
-            steps += [card.command for card in block.findings]
-    return replace(answer, patches=[each for each in patches if any(each.path in step for step in steps)])
+    changes = [candidate.name for candidate in report.candidates if not candidate.is_baseline]
+    name = changes[0] if len(changes) == 1 else report.verdict.recommended
+    return name if name in changes and not is_open(report, name) else None
 
 
 def read_texts(path: str, files: Sequence[Path], read: Callable[[Path], str]) -> PatchTexts:

@@ -3,11 +3,11 @@
 from __future__ import annotations
 
 from collections.abc import Sequence
+from dataclasses import replace
 from typing import NamedTuple
 
 from stowplan_autoscaling.answer.change_answer import answer_of
 from stowplan_autoscaling.answer.finding_cards import Patches
-from stowplan_autoscaling.answer.patch_texts import with_patches
 from stowplan_autoscaling.answer.repeating import Asked
 from stowplan_autoscaling.runs.storage.comparison import ComparisonReport
 from stowplan_autoscaling.text.blocks import Answer, PatchTexts
@@ -31,7 +31,7 @@ class Steps(NamedTuple):
         answer = answer_of(
             comparison, with_costs=with_costs, options=self.options, patches=self.fixes, asked=self.asked
         )
-        return with_patches(answer, self.patches)
+        return replace(answer, patches=self.patches)
 
 
 NO_STEPS = Steps()

@@ -5,16 +5,17 @@ from __future__ import annotations
 import shlex
 from pathlib import Path
 
-from stowplan_autoscaling.answer.patch_texts import read_patches
+from stowplan_autoscaling.answer.patch_texts import candidate_to_apply, read_patches
 from stowplan_autoscaling.answer.repeating import Asked, WrittenPatches
 from stowplan_autoscaling.edits.folders import PATCHES_FOLDER, UNDO_FOLDER, named_components
 from stowplan_autoscaling.report.steps import Steps
+from stowplan_autoscaling.runs.storage.comparison import ComparisonReport
 from stowplan_autoscaling.text.kubectl import UNKNOWN_CONTEXT
 from stowplan_autoscaling.tuning.answer import answer_of
 from stowplan_autoscaling.tuning.result import TuningReport
 
 
-def page_steps(name: str, results: Path, advice: TuningReport | None) -> Steps:
+def page_steps(name: str, report: ComparisonReport, results: Path, advice: TuningReport | None) -> Steps:
     """Return the steps for the Simulation of this name."""
     command = shlex.join(["stowplan", "report", name, *UNKNOWN_CONTEXT])
     if advice is not None:
@@ -27,5 +28,6 @@ def page_steps(name: str, results: Path, advice: TuningReport | None) -> Steps:
         written[candidate] = WrittenPatches(folder, undo, command)
     if not written:
         return Steps()
-    patches = [read_patches(results, f"{PATCHES_FOLDER}/{candidate}") for candidate in written]
+    chosen = candidate_to_apply(report)
+    patches = [read_patches(results, f"{PATCHES_FOLDER}/{chosen}")] if chosen in written else []
     return Steps(asked=Asked(UNKNOWN_CONTEXT, patches=written), patches=patches)

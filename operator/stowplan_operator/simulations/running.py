@@ -179,7 +179,7 @@ def _with_page(
 
     from .page_steps import page_steps
 
-    text = render(report, results, advice, drills, steps=page_steps(name, results, advice))
+    text = render(report, results, advice, drills, steps=page_steps(name, report, results, advice))
     page = gzip.compress(text.encode(), compresslevel=6, mtime=0)
     if len(page) <= MAX_REPORT_BYTES:
         return msgspec.structs.replace(outcome, report=page)

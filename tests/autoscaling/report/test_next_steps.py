@@ -9,9 +9,9 @@ from pathlib import Path
 
 import pytest
 
-from stowplan_autoscaling.answer.patch_texts import MOST_LINES, read_patches, with_patches
+from stowplan_autoscaling.answer.patch_texts import MOST_LINES, read_patches
 from stowplan_autoscaling.report.answer import answer_section
-from stowplan_autoscaling.text.blocks import Answer, Paragraph, PatchTexts
+from stowplan_autoscaling.text.blocks import Answer, Paragraph
 from stowplan_operator.cli.given_manifests import read_manifests
 from stowplan_operator.cli.plan import INPUT_NAMES
 from stowplan_operator.cli.printed_commands import PrintedCommands
@@ -117,12 +117,13 @@ def test_a_command_on_a_page_names_files_but_no_server_and_no_context(typed, sha
     assert commands.for_page().source_options("plan") == shared.split()
 
 
-@pytest.mark.parametrize(
-    ("step", "paths"), [("Next: apply the patches in out/patches/b.", ["patches/b"]), ("Next: do not apply it.", [])]
-)
-def test_only_the_patches_that_the_step_names_are_shown(step, paths):
-    patches = [PatchTexts(f"patches/{name}", {"web.yaml": "kind: Deployment"}, 0) for name in "ab"]
-    assert [each.path for each in with_patches(Answer("plan", [Paragraph(step)]), patches).patches] == paths
+@pytest.mark.slow
+@pytest.mark.usefixtures("cluster")
+def test_a_change_that_does_harm_has_no_patch_to_copy():
+    printed = invoke("plan", *SNAPSHOT, "--set", "deploy/web:replicas=60").stdout
+    assert printed.startswith("Harm: ")
+    assert Path("out/patches/proposed").is_dir()
+    assert "<code>patches/proposed</code>" not in Path("out/report.html").read_text()
 
 
 def test_many_patches_are_folded_and_cut_at_a_stated_limit(tmp_path):
