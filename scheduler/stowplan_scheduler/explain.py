@@ -24,6 +24,7 @@ from stowplan_scheduler.framework.interface import FilterPlugin, Inputs, ReasonI
 from stowplan_scheduler.framework.runtime import Decision, FitFailure, PreFilterOutcome, Profile
 from stowplan_scheduler.framework.scoring import score_table
 from stowplan_scheduler.framework.search import RowArray, Search, nodes_to_find
+from stowplan_scheduler.framework.selection import TieBreak
 from stowplan_scheduler.framework.status import Status
 from stowplan_scheduler.minimal_changes import Change, Rejection, minimal_changes
 
@@ -126,9 +127,9 @@ class _Explainer:
 
     def _decision(self) -> Decision | FitFailure:
         scheduler = self._scheduler
-        decision, _ = self._profile.schedule(
-            self._pod, self._cluster, scheduler, self._start, scheduler.tie_break, deepcopy(scheduler.rng)
-        )
+        # Only random ties draw a number. A copy is slow after many failed attempts, since it has their deferred draws.
+        rng = deepcopy(scheduler.rng) if scheduler.tie_break is TieBreak.RANDOM else scheduler.rng
+        decision, _ = self._profile.schedule(self._pod, self._cluster, scheduler, self._start, scheduler.tie_break, rng)
         return decision
 
     def _explanation(

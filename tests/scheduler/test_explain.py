@@ -150,6 +150,14 @@ def test_room_that_is_promised_to_a_nominated_pod_is_not_free() -> None:
     assert (rejection.plugin, rejection.reasons, rejection.for_nominated) == (FIT, ("Insufficient cpu",), True)
 
 
+@pytest.mark.parametrize("tie_break", TieBreak)
+@pytest.mark.parametrize("cpu", ["1", "100"], ids=["tie", "no room"])
+def test_looking_draws_no_random_number(tie_break: TieBreak, cpu: str) -> None:
+    looked, untouched = (scheduler_with(node("n1"), node("n2"), tie_break=tie_break) for _ in range(2))
+    explained(looked, pod("p").req(cpu=cpu))
+    assert looked.rng.integers(0, 1 << 30) == untouched.rng.integers(0, 1 << 30)
+
+
 def test_without_nodes_there_is_nothing_but_a_message() -> None:
     """Upstream's text for an empty cluster."""
     explanation = explained(scheduler_with(), pod("p"))
