@@ -62,6 +62,14 @@ def test_trying_fixes_at_once_gives_the_results_of_separate_trials(tmp_path, mon
     assert drills(tmp_path, cluster, "node") == at_once
 
 
+@pytest.mark.slow
+def test_the_cluster_with_all_fixes_loses_each_zone_once(tmp_path):
+    cluster = Cluster(6).deployment("stats", 1).deployment("preview", 1)
+    assert len(confirmed(drills(tmp_path, cluster, "zone"))) == 2
+    with_fixes = sorted(path.name for path in (tmp_path / "out/drills/runs").glob("*-fix1"))
+    assert with_fixes == [f"current-all-zone-{label}-fix1" for label in ("calm", "zone-a", "zone-b", "zone-c")]
+
+
 def fixed_by(*patches, **change):
     entries = [{"target": target, "patch": patch} for target, patch in patches]
     fix = Fix(text="edit it", objects=("Deployment shop/web",), change={"patches": entries, "objects": [], **change})
