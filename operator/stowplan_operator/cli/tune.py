@@ -179,6 +179,10 @@ def tune(ctx: click.Context, /, **options: Any) -> None:
         options["snapshot"] = example_recording(ctx, [*INPUT_NAMES, "file", "lookback"])
     if (options["example"] or options["quick"]) and "trials" not in given and "budget" not in given:
         options["trials"] = 0
+    from stowplan_operator.garbage import relax_collector
+
+    # This comes before the imports, which the collector would slow down.
+    relax_collector()
     from .options.repeating import repeated_options
     from .printed_commands import PrintedCommands
     from .tune_run import run_tune
