@@ -9,7 +9,6 @@ from typing import Final, NamedTuple
 import numpy as np
 from numpy.typing import NDArray
 
-from stowplan_autoscaling.answer.cost_tables import shown_candidate
 from stowplan_autoscaling.answer.parts import has_manifests_alone
 from stowplan_autoscaling.results.node_map import NodeMap, read_node_map
 from stowplan_autoscaling.results.records import TABLES, ClusterSample
@@ -20,7 +19,7 @@ from stowplan_autoscaling.runs.measuring import read_measures
 from stowplan_autoscaling.runs.storage.comparison import ComparisonReport
 from stowplan_scheduler.timestamps import format_time, parse_time
 
-from .harm import Harm
+from .harm import Harm, pictured_candidate
 from .runs import CandidateRuns, RunFolder
 
 SNAPSHOT: Final = "Snapshot"
@@ -43,13 +42,13 @@ class Moment(NamedTuple):
 def moments_of(
     comparison: ComparisonReport, folder: Path, runs: Sequence[CandidateRuns], harm: Harm | None
 ) -> list[Moment]:
-    """Return the snapshot, if the answer is about it, and some moments of the baseline and the best candidate."""
+    """Return the snapshot, if the answer is about it, and some moments of the baseline and of one candidate."""
     moments = []
     if comparison.nodes and (snapshot := read_node_map(folder)) is not None:
         when, name = "The real nodes and pods, as the snapshot has them.", comparison.baseline
         moments.append(Moment(SNAPSHOT, when, {name: snapshot}, {name: {node.name: node for node in comparison.nodes}}))
     shown = {one.name: one.shown for one in runs if one.shown is not None}
-    best = shown_candidate(comparison)
+    best = pictured_candidate(comparison)
     # The run of a change whose effect cannot be predicted would pass for a prediction.
     names = [comparison.baseline] if best.is_baseline or best.unknown_metrics else [comparison.baseline, best.name]
     if comparison.scope.is_whole_cluster and all(name in shown for name in names):

@@ -11,7 +11,7 @@ from autoscaling.cosim.scenes import deployment, hpa, scene, steps, visits
 from autoscaling.judge.test_outcomes import compared, container, patch
 from stowplan_autoscaling.judge.verdicts.outcomes import HARMS
 from stowplan_autoscaling.report import write_report
-from stowplan_autoscaling.report.harm import harm_of
+from stowplan_autoscaling.report.harm import harm_of, pictured_candidate
 from stowplan_autoscaling.report.runs import load_runs
 from stowplan_autoscaling.runs.harm_signs import SIGNS
 from support.pooled_scenes import job
@@ -108,8 +108,21 @@ def test_the_page_opens_on_the_harmed_workload_in_the_rush(browser, capped):
         first, second = page.locator("#verdict .panel h3").all_inner_texts()
         assert first.startswith("Replicas that shop/web needs and its autoscaler does not add")
         assert second.startswith("Ready replicas of shop/web")
+        caption = page.locator("#verdict figcaption").last.inner_text()
+        assert caption == "where the two differ most: 6 pods (today), 1 pods (x)."
         assert 5 <= int(re.search(r"T\d\d:(\d\d):.*harm to Deployment shop/web", page.inner_text(".map-when"))[1]) <= 13
         assert page.inner_text(".map-status") == "today: 6 pods on 1 node. x: 1 pod on 1 node."
+
+
+@pytest.mark.parametrize(("recommended", "pictured"), [("today", "x"), ("other", "other")])
+def test_a_harmed_alternative_is_pictured_unless_another_is_recommended(capped, recommended, pictured):
+    today, harmed = capped.comparison.candidates
+    first, second = capped.comparison.verdict.ranking
+    ranking = (first, replace(second, candidate="other"), second)
+    verdict = replace(capped.comparison.verdict, recommended=recommended, ranking=ranking)
+    report = replace(capped.comparison, candidates=(today, replace(harmed, name="other"), harmed), verdict=verdict)
+    assert pictured_candidate(report).name == pictured
+    assert (harm_of(report, load_runs(report, capped.folder)) is not None) == (pictured == "x")
 
 
 def test_runs_of_an_earlier_release_show_the_harm_in_the_ready_replicas(capped, tmp_path):
