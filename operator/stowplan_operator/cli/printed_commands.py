@@ -32,11 +32,14 @@ _BESIDE_RECORDING: Final = ("prices", "catalog", "scheduler_config")
 
 
 def without_servers(words: Sequence[str]) -> list[str]:
-    """Return options with "..." for each URL, and for each value that says how to reach Prometheus."""
-    return [
-        "..." if "://" in word or (flag.startswith("--prometheus-") and flag != "--prometheus-timeout") else word
-        for flag, word in pairwise(["", *words])
-    ]
+    """Return options with "..." for each URL, and for each value that says how to reach a server."""
+    return ["..." if "://" in word or _names_server(flag) else word for flag, word in pairwise(["", *words])]
+
+
+def _names_server(flag: str) -> bool:
+    if flag.startswith("--prometheus-"):
+        return flag != "--prometheus-timeout"
+    return flag in {"--allow-url-host", "--allow-url-network"}
 
 
 class PrintedCommands:

@@ -14,7 +14,7 @@ from stowplan_autoscaling.report.answer import answer_section
 from stowplan_autoscaling.text.blocks import Answer, Paragraph
 from stowplan_operator.cli.given_manifests import read_manifests
 from stowplan_operator.cli.plan import INPUT_NAMES
-from stowplan_operator.cli.printed_commands import PrintedCommands
+from stowplan_operator.cli.printed_commands import PrintedCommands, without_servers
 from support.commands import command_context, invoke
 from support.drill_clusters import Cluster
 from support.eks_dump import workload
@@ -55,7 +55,8 @@ def test_a_drill_has_its_command_and_its_patches_on_a_phone_and_on_paper(browser
         assert page.evaluate("document.documentElement.scrollWidth") == NARROW
         page.emulate_media(media="print")
         assert page.locator(".patches pre:visible").count() == 2
-    assert "passed" in invoke(*shlex.split(command)[1:], "-j1").stdout
+    assert "passed" in invoke(*shlex.split(command)[1:], "-j1", "--results=again").stdout
+    assert "<code>deployment_shop_login.yaml</code>" in Path("again/report.html").read_text()
 
 
 @pytest.mark.slow
@@ -124,6 +125,11 @@ def test_a_change_that_does_harm_has_no_patch_to_copy():
     assert printed.startswith("Harm: ")
     assert Path("out/patches/proposed").is_dir()
     assert "<code>patches/proposed</code>" not in Path("out/report.html").read_text()
+
+
+def test_a_command_on_a_page_names_no_allowed_host():
+    words = ["--allow-url-http", "--allow-url-host", "ranker.internal", "--seeds", "4"]
+    assert without_servers(words) == ["--allow-url-http", "--allow-url-host", "...", "--seeds", "4"]
 
 
 def test_many_patches_are_folded_and_cut_at_a_stated_limit(tmp_path):
