@@ -47,7 +47,7 @@ def build(comparison: ComparisonReport, backtest: Backtest, charts: Charts) -> M
 def _overlay(curve: BacktestCurve, axis: Axis, colour: str) -> Chart:
     recorded = Series(name="recorded", colour=palette.RECORDED, values=curve.recorded, style="pale")
     predicted = Series(name="predicted", colour=colour, values=curve.predicted)
-    return Chart(axis=axis, unit=curve.unit, series=[recorded, predicted])
+    return Chart(axis=axis, unit=curve.unit, series=[predicted, recorded])
 
 
 def _error(each: BacktestFigure) -> str:

@@ -181,7 +181,7 @@ def test_the_backtest_comes_first_and_its_curves_are_overlaid(browser, tmp_path)
         watched.read()
         place = page.locator("#backtest .plot").first
         place.hover()
-        assert re.search(r"recorded: \d.*\npredicted: \d", place.locator(".tip").inner_text())
+        assert re.search(r"predicted: \d.*\nrecorded: \d", place.locator(".tip").inner_text())
 
 
 @pytest.mark.slow

@@ -142,7 +142,8 @@ const figures = (function () {
       const fill = FILLS[style] ?? FILLS.pale;
       plot.varea(times(low), corners(low), corners(high), {fill_color: colour, hatch_color: colour, ...fill});
     }
-    for (const {colour, style, values, high} of curves.filter(curve => curve.style !== "area")) {
+    // The first line is drawn last, so that the low-ranked candidates do not hide the best ones.
+    for (const {colour, style, values, high} of curves.filter(curve => curve.style !== "area").reverse()) {
       // A light fill gets an outline, except where it is empty and would hide the outline below it.
       const line = style in FILLS ? high.map((top, index) => values[index] ? top : null) : values;
       plot.line(times(line), corners(line), {line_color: colour, line_width: 1.6, line_dash: DASHES[style] ?? []});
