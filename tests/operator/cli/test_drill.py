@@ -29,7 +29,7 @@ def test_all_drills_fit_on_one_screen_and_their_simulation_runs_again(tmp_path):
     assert len(lines) <= 40, lines
     assert any(line.split()[:3] == ["zone", "b", "degraded"] for line in lines)
     assert any(line.startswith("1. Deployment shop/login had no ready replica") for line in lines)
-    assert "Minutes since the fault" in Path("out/report.html").read_text()
+    assert "Time since the fault" in Path("out/report.html").read_text()
     again = invoke("simulate", "-f", "out/drills/current.yaml", "--candidate", "current-zone-b", "-o", "json").stdout
     first = next(each for each in json.loads(Path("out/drills.json").read_text())["drills"] if each["target"] == "b")
     assert json.loads(again)["recovery"]["harms"] == first["harms"]
