@@ -181,7 +181,7 @@ def tune(ctx: click.Context, /, **options: Any) -> None:
         options["trials"] = 0
     from stowplan_operator.garbage import relax_collector
 
-    # This comes before the imports, which the collector would slow down.
+    # The collector would slow down the imports below, and the drills that run in this process.
     relax_collector()
     from .options.repeating import repeated_options
     from .printed_commands import PrintedCommands

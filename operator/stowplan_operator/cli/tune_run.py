@@ -28,7 +28,6 @@ from stowplan_autoscaling.tuning import Budget, Rules, TuningReport
 from stowplan_autoscaling.tuning.answer import answer_of, provisional_answer
 from stowplan_autoscaling.tuning.containers import csv_of
 from stowplan_autoscaling.tuning.merge_answer import merge_answer, step_after
-from stowplan_operator.garbage import relax_collector
 from stowplan_operator.planning.advice import REPORT_PAGE, write_page
 from stowplan_operator.planning.driver import advised
 from stowplan_operator.planning.question import DEFAULT_LOOKBACK, Listener, Question, TuningOptions
@@ -55,8 +54,6 @@ def run_tune(options: Mapping[str, Any], commands: PrintedCommands, *, has_histo
     deadline = math.inf if options["trials"] is not None else time.monotonic() + options["budget"] / 1e9
     executor, root = executor_of(options["executor"], options["jobs"]), Path(options["results"])
     quiet, targets = options["quiet"], checked_targets(options, str(root))
-    # Drills run in this process and in its forks.
-    relax_collector()
 
     def left() -> float:
         return deadline - time.monotonic()
