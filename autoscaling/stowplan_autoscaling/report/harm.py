@@ -34,7 +34,8 @@ def pictured_candidate(comparison: ComparisonReport) -> CandidateReport:
 
 def harm_of(comparison: ComparisonReport, runs: Sequence[CandidateRuns]) -> Harm | None:
     """Return the gravest harm that the shown runs have, or else the gravest. `comparison` has the stored names."""
-    candidate, names = pictured_candidate(comparison).name, comparison.real_names
+    candidate = pictured_candidate(comparison).name
+    names = comparison.real_names
     # The headline states the first of the measured harms.
     rulings = [*measured_harms(comparison, candidate), *comparison.rulings_of(candidate, "harm")]
     rulings.sort(key=lambda ruling: not ruling.workload)

@@ -199,6 +199,9 @@ class _Packer:
     def _node(self, node: MapNode, checked: SurveyedNode | None, *, is_real: bool, is_empty: bool) -> _Node:
         # Some simulated moments have no check, so only the snapshot gets marks.
         surveyed = checked if is_real else None
+        why = "" if is_real else _UNCHECKED
+        if checked:
+            why = stay_sentence(checked, self._comparison.node_groups)
         marks = list(self._kept_by[node.name]) if surveyed else []
         if node.state in _STATE_MARKS:
             marks.append(_STATE_MARKS[node.state])
@@ -221,7 +224,7 @@ class _Packer:
             monthly=None if node.monthly is None else round(node.monthly, 2),
             marks=[self.marks.setdefault(mark, len(self.marks)) for mark in marks],
             could_go=surveyed is not None and surveyed.state == "spare",
-            why=stay_sentence(checked, self._comparison.node_groups) if checked else "" if is_real else _UNCHECKED,
+            why=why,
             causes=checked.causes if checked else (),
         )
 

@@ -226,7 +226,8 @@ def readings_of(metric: str, workload: str, baseline: str, candidate: str) -> li
 
 def _workload_in_run(folder: str, times: Floats, workload: str, demand: str) -> _WorkloadInRun:
     """Runs of earlier releases do not say whose an autoscaler or a demand is, and so have fewer signs."""
-    autoscalers, demands = [], []
+    autoscalers: list[str] = []
+    demands: list[str] = []
     if (measures := read_measures(folder)) is not None:
         autoscalers = [name for name, target in measures.autoscaler_targets.items() if workload in {"", target}]
         demands = [name for name, target in measures.demand_targets.items() if workload in {"", target}]

@@ -521,7 +521,7 @@
   function close() {
     const pressed = root.querySelector('.tile[aria-pressed="true"]');
     select(null);
-    // The map may have been drawn anew since, and Safari gives a clicked button no focus.
+    // The map may have been redrawn since, and Safari gives a clicked button no focus.
     (root.contains(opener) ? opener : (pressed ?? part("list"))).focus();
   }
 
