@@ -275,6 +275,3 @@ class _Explainer:
 
 def _rejection(status: Status) -> Rejection:
     return Rejection(plugin=status.plugin, code=status.code.label, reasons=status.reasons)
-
-
-__all__ = ["Change", "Explanation", "NodeVerdict", "Rejection", "Score", "explain"]

@@ -15,50 +15,12 @@ from typing import Final
 from msgspec.structs import replace
 
 from .names import (
-    is_attachable_volume_resource,
-    is_dra_extended_resource,
-    is_extended_resource,
-    is_hugepage_resource,
-    is_native_resource,
     is_pod_level_resource,
-    is_prefixed_native_resource,
     is_scalar_resource,
 )
 from .objects import Container, ContainerStatus, Pod, ResourceMap
 from .quantity import NANOS, NANOS_PER_MILLI, milli_value, parse_quantity, value
 from .versions import DEFAULT_VERSION, KubernetesVersion
-
-__all__ = [
-    "CPU",
-    "DEFAULT_MEMORY_REQUEST",
-    "DEFAULT_MILLI_CPU_REQUEST",
-    "EPHEMERAL_STORAGE",
-    "MEMORY",
-    "PODS",
-    "Requests",
-    "Resource",
-    "aggregate_limits",
-    "aggregate_requests",
-    "allocated_request",
-    "balanced_request",
-    "fit_request",
-    "is_attachable_volume_resource",
-    "is_dra_extended_resource",
-    "is_extended_resource",
-    "is_hugepage_resource",
-    "is_native_resource",
-    "is_pod_level_resource",
-    "is_prefixed_native_resource",
-    "is_resize_deferred",
-    "is_scalar_resource",
-    "node_requested",
-    "non_zero_requested",
-    "pod_level_requests_set",
-    "pod_limits",
-    "pod_requests",
-    "resource_of",
-    "score_request",
-]
 
 CPU: Final = "cpu"
 MEMORY: Final = "memory"

@@ -7,11 +7,9 @@ import pytest
 from hypothesis import given, settings
 from hypothesis import strategies as st
 
-from stowplan_autoscaling.contention import (
-    UNLIMITED,
+from stowplan_autoscaling.contention.cpu import (
     CpuShares,
     CpuTree,
-    QosClass,
     Weights,
     cpu_shares,
     cpu_weight,
@@ -20,6 +18,7 @@ from stowplan_autoscaling.contention import (
     throttled_periods,
     water_fill,
 )
+from stowplan_autoscaling.contention.qos import UNLIMITED, QosClass
 from support.sweeps import sampled
 
 BEST_EFFORT, BURSTABLE, GUARANTEED = QosClass.BEST_EFFORT, QosClass.BURSTABLE, QosClass.GUARANTEED

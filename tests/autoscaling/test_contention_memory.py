@@ -6,9 +6,8 @@ import numpy as np
 from hypothesis import given
 from hypothesis import strategies as st
 
-from stowplan_autoscaling.contention import (
+from stowplan_autoscaling.contention.memory import (
     HARD_THRESHOLD,
-    UNLIMITED,
     available_memory,
     eviction_message,
     eviction_order,
@@ -17,6 +16,7 @@ from stowplan_autoscaling.contention import (
     over_limit,
     under_pressure,
 )
+from stowplan_autoscaling.contention.qos import UNLIMITED
 
 MI = 1024 * 1024
 

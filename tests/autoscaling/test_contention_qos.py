@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import pytest
 
-from stowplan_autoscaling.contention import UNLIMITED, QosClass, oom_score_adjust, pod_resources, qos_class
+from stowplan_autoscaling.contention.qos import UNLIMITED, QosClass, oom_score_adjust, pod_resources, qos_class
 from stowplan_scheduler.objects import Container, Pod, PodSpec, ResourceMap, ResourceRequirements
 
 GI = 1024**3

@@ -10,7 +10,7 @@ from autoscaling.cosim.scenes import daemon_set, node
 from conformance.drivers.controllers.quantity_format import format_like
 from stowplan_autoscaling.cluster.controllers.cron_job.errors import ScheduleError
 from stowplan_autoscaling.cluster.controllers.cron_job.schedule import parse_schedule
-from stowplan_autoscaling.inputs import load_cluster
+from stowplan_autoscaling.inputs.load import load_cluster
 from stowplan_scheduler.objects import Pod
 from stowplan_scheduler.quantity import parse_quantity
 

@@ -20,17 +20,11 @@ import numpy as np
 from msgspec.structs import replace
 
 from stowplan_autoscaling.cluster.pods import FALSE, PENDING, RUNNING, TRUE, ClusterPod
-from stowplan_autoscaling.hpa import (
-    HorizontalController,
-    HorizontalPodAutoscaler,
-    Outcome,
-    Scale,
-    admit,
-    parse_selector,
-)
 from stowplan_autoscaling.hpa.batch import BatchReconciler, Due
+from stowplan_autoscaling.hpa.controller import HorizontalController
 from stowplan_autoscaling.hpa.objects import (
     CrossVersionObjectReference,
+    HorizontalPodAutoscaler,
     HorizontalPodAutoscalerBehavior,
     HorizontalPodAutoscalerSpec,
     HPAScalingPolicy,
@@ -38,8 +32,12 @@ from stowplan_autoscaling.hpa.objects import (
     MetricSpec,
     MetricTarget,
     ResourceMetricSource,
+    Scale,
 )
 from stowplan_autoscaling.hpa.pod_columns import PodColumns, SampleColumns
+from stowplan_autoscaling.hpa.selector_text import parse_selector
+from stowplan_autoscaling.hpa.sync import Outcome
+from stowplan_autoscaling.hpa.validation import admit
 from stowplan_autoscaling.kernel import SECOND
 from stowplan_scheduler.objects import Container, ObjectMeta, PodSpec, PodStatus, ResourceRequirements
 from stowplan_scheduler.selectors import LabelQuery

@@ -17,19 +17,9 @@ from typing import Any
 import numpy as np
 
 from stowplan_autoscaling.kernel import SECOND
-from stowplan_autoscaling.supply.karpenter import (
-    Budget,
-    Catalogue,
-    ClusterState,
-    Disruption,
-    Engine,
-    NodeClaim,
-    NodePool,
-    Options,
-    Requirement,
-    schedule,
-)
-from stowplan_autoscaling.supply.karpenter.disruption import DisruptionController, DisruptionQueue, Start, Wait
+from stowplan_autoscaling.supply.karpenter.cluster_state import ClusterState
+from stowplan_autoscaling.supply.karpenter.disruption.controller import DisruptionController, Start, Wait
+from stowplan_autoscaling.supply.karpenter.disruption.queue import DisruptionQueue
 from stowplan_autoscaling.supply.karpenter.disruption.simulation import Scene
 from stowplan_autoscaling.supply.karpenter.labels import (
     ARCH,
@@ -44,6 +34,12 @@ from stowplan_autoscaling.supply.karpenter.labels import (
     TRUE,
     ZONE,
 )
+from stowplan_autoscaling.supply.karpenter.node_claims import NodeClaim
+from stowplan_autoscaling.supply.karpenter.node_pools import Budget, Disruption, NodePool
+from stowplan_autoscaling.supply.karpenter.options import Options
+from stowplan_autoscaling.supply.karpenter.provisioner import schedule
+from stowplan_autoscaling.supply.karpenter.requirement import Requirement
+from stowplan_autoscaling.supply.karpenter.scheduler import Catalogue, Engine
 from stowplan_scheduler.objects import (
     Affinity,
     Container,

@@ -119,14 +119,9 @@ def parameters(value: object) -> list[str] | None:
 
 
 def test_python_names_and_parameters_stay():
-    retired = (HERE / "retired.txt").read_text().splitlines()
     for module_name, names in json.loads((HERE / "python_api.json").read_text())["modules"].items():
-        if module_name in retired:
-            continue
         module = importlib.import_module(module_name)
         for name, was in names.items():
-            if f"{module_name}.{name}" in retired:
-                continue
             now = parameters(getattr(module, name)) or []
             assert set(was.get("parameters", ())) <= set(now), f"{module_name}.{name}"
 

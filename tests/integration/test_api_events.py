@@ -15,7 +15,8 @@ from integration.control_plane import API_SERVER, ControlPlane
 from integration.kube_api import sure
 from integration.kubectl import Kubectl
 from stowplan_operator.api.client import ApiClient
-from stowplan_operator.api.events import NORMAL, WARNING, EventRecord, EventWriter, ObjectReference, reference_to
+from stowplan_operator.api.event_series import NORMAL, WARNING, EventRecord, ObjectReference
+from stowplan_operator.api.events import EventWriter, reference_to
 from stowplan_scheduler.objects import ObjectMeta
 
 pytestmark = pytest.mark.rig

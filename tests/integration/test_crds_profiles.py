@@ -16,7 +16,9 @@ from integration.control_plane import ControlPlane
 from integration.crds import install, objects_path
 from integration.kube_api import KubeApi
 from integration.versions import RELEASE, minor_version
-from stowplan_operator.resources import ProfileError, compile_profile, read_profile
+from stowplan_operator.resources.compile import compile_profile
+from stowplan_operator.resources.problems import ProfileError
+from stowplan_operator.resources.reading import read_profile
 from support.profile_strategies import Path as FieldPath
 from support.profile_strategies import specs, spoilt
 from support.profiles import problems_of, profile_object

@@ -25,8 +25,10 @@ from integration.kube_api import sure
 from integration.kubectl import Kubectl
 from live.peers import make_certificates
 from stowplan_autoscaling.hpa.objects import HorizontalPodAutoscalerSpec
-from stowplan_autoscaling.keda import Keda, TriggerReading, decode_scaled_object
+from stowplan_autoscaling.keda.fallback import TriggerReading
 from stowplan_autoscaling.keda.objects import NAME_LABEL, PAUSE_REPLICAS
+from stowplan_autoscaling.keda.operator import Keda
+from stowplan_autoscaling.keda.validation import decode_scaled_object
 from stowplan_autoscaling.kernel import SECOND
 from stowplan_scheduler.objects import LabelSelector
 from support.prometheus import free_port

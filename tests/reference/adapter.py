@@ -4,14 +4,12 @@ from __future__ import annotations
 
 from typing import TypeVar
 
-from stowplan_scheduler.config import (
+from stowplan_scheduler.config import EffectiveProfile, NodeAffinityArgs, PodTopologySpreadArgs
+from stowplan_scheduler.config.plugin_args import (
     DefaultPreemptionArgs,
-    EffectiveProfile,
     InterPodAffinityArgs,
-    NodeAffinityArgs,
     NodeResourcesBalancedAllocationArgs,
     NodeResourcesFitArgs,
-    PodTopologySpreadArgs,
     ResourceSpec,
     ScoringStrategy,
 )

@@ -8,8 +8,9 @@ from __future__ import annotations
 
 from collections.abc import Callable
 
+from stowplan_scheduler.names import is_dra_extended_resource, is_extended_resource
 from stowplan_scheduler.objects import Pod, Taint
-from stowplan_scheduler.resources import fit_request, is_dra_extended_resource, is_extended_resource
+from stowplan_scheduler.resources import fit_request
 
 from .cluster import ANY_IP, NodeState, Port, host_ports
 from .cycle import Cycle

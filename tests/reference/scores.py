@@ -11,7 +11,8 @@ from collections.abc import Callable, Sequence
 from dataclasses import dataclass
 from itertools import pairwise
 
-from stowplan_scheduler.resources import balanced_request, is_scalar_resource, score_request
+from stowplan_scheduler.names import is_scalar_resource
+from stowplan_scheduler.resources import balanced_request, score_request
 
 from .cluster import NodeState
 from .cycle import Cycle

@@ -11,7 +11,6 @@ from hypothesis import strategies as st
 
 from stowplan_scheduler.names import label_key_errors, label_value_errors
 from stowplan_scheduler.objects import (
-    ABSENT_LIST,
     LabelSelector,
     LabelSelectorRequirement,
     NodeAffinity,
@@ -20,6 +19,7 @@ from stowplan_scheduler.objects import (
     NodeSelectorTerm,
     PreferredSchedulingTerm,
 )
+from stowplan_scheduler.objects.meta import ABSENT_LIST
 from stowplan_scheduler.selectors import (
     EVERYTHING,
     NOTHING,

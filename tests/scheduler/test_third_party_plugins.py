@@ -32,6 +32,7 @@ from scheduler.third_party_world import (
 )
 from stowplan_scheduler.cache.node_view import NodeView
 from stowplan_scheduler.config import ConfigurationError, load_configuration_text
+from stowplan_scheduler.config.missing_plugins import ENTRY_POINT_GROUP
 from stowplan_scheduler.effects import AttemptFailed, Bind, Outcome, PreBind, Result, SetTimer
 from stowplan_scheduler.events import EffectDone, ObjectUpdated, PermitDecided, TimerFired
 from stowplan_scheduler.framework.handle import PluginHandle
@@ -45,7 +46,7 @@ from stowplan_scheduler.framework.interface import (
 )
 from stowplan_scheduler.framework.pod_info import PodInfo
 from stowplan_scheduler.framework.status import SKIP, SUCCESS, Code, Status, error, unschedulable
-from stowplan_scheduler.plugins.registry import ENTRY_POINT_GROUP, load_third_party
+from stowplan_scheduler.plugins.registry import load_third_party
 from stowplan_scheduler.profiles import plugin_traits
 from stowplan_scheduler.queue import Place
 from stowplan_scheduler.scheduler import Scheduler

@@ -14,12 +14,10 @@ from msgspec.structs import replace
 
 from stowplan_scheduler.defaulting import default_pod
 from stowplan_scheduler.objects import (
-    ABSENT_LIST,
     Affinity,
     Container,
     ContainerImage,
     ContainerPort,
-    ImageVolumeSource,
     LabelSelector,
     LabelSelectorRequirement,
     Namespace,
@@ -38,7 +36,6 @@ from stowplan_scheduler.objects import (
     PodDisruptionBudget,
     PodDisruptionBudgetSpec,
     PodDisruptionBudgetStatus,
-    PodSchedulingGate,
     PodSpec,
     PodStatus,
     PreferredSchedulingTerm,
@@ -47,7 +44,6 @@ from stowplan_scheduler.objects import (
     ResourceMap,
     ResourceRequirements,
     Service,
-    ServiceSpec,
     Taint,
     Toleration,
     TopologySpreadConstraint,
@@ -55,6 +51,9 @@ from stowplan_scheduler.objects import (
     WeightedPodAffinityTerm,
     WorkloadSpec,
 )
+from stowplan_scheduler.objects.cluster import ServiceSpec
+from stowplan_scheduler.objects.meta import ABSENT_LIST
+from stowplan_scheduler.objects.pod import ImageVolumeSource, PodSchedulingGate
 
 HOSTNAME = "kubernetes.io/hostname"
 ZONE = "topology.kubernetes.io/zone"

@@ -7,7 +7,8 @@ from typing import Any
 
 from hypothesis import strategies as st
 
-from stowplan_scheduler.config import DEFAULT_PLUGINS, REGISTRY
+from stowplan_scheduler.config import REGISTRY
+from stowplan_scheduler.config.merge import DEFAULT_PLUGINS
 from stowplan_scheduler.config.schema import API_VERSION, CONFIGURATION_KIND, EXTENSION_POINTS
 
 Path = tuple[str | int, ...]

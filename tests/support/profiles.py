@@ -4,7 +4,10 @@ from __future__ import annotations
 
 from typing import Any
 
-from stowplan_operator.resources import ProfileError, ProfileProblem, SchedulerProfile, compile_profile, read_profile
+from stowplan_operator.resources.compile import compile_profile
+from stowplan_operator.resources.problems import ProfileError, ProfileProblem
+from stowplan_operator.resources.reading import read_profile
+from stowplan_operator.resources.scheduler_profile import SchedulerProfile
 
 Spec = dict[str, Any]
 

@@ -18,11 +18,11 @@ from stowplan_scheduler.objects import (
     Pod,
     PodAffinity,
     PodAffinityTerm,
-    PodSchedulingGate,
     Taint,
     Toleration,
     TopologySpreadConstraint,
 )
+from stowplan_scheduler.objects.pod import PodSchedulingGate
 from support.builders import HOSTNAME, ZONE, node, pod
 
 from .budgets import Budgets

@@ -21,7 +21,8 @@ from stowplan_operator.api import pods as real_pods
 from stowplan_operator.api.call import MERGE_PATCH, Call, encode
 from stowplan_operator.api.client import ApiClient
 from stowplan_operator.api.kinds import LEASES, PODS
-from stowplan_scheduler.objects import Pod, PodCondition, PodSchedulingGate
+from stowplan_scheduler.objects import Pod, PodCondition
+from stowplan_scheduler.objects.pod import PodSchedulingGate
 from stowplan_scheduler.timestamps import format_time
 from support.builders import pod
 from worker_simulation.plan import SECOND

@@ -12,6 +12,7 @@ from dataclasses import dataclass
 from enum import IntEnum
 from typing import Final
 
+from stowplan_scheduler.names import is_pod_level_resource
 from stowplan_scheduler.objects import Container, Pod, ResourceMap, ResourceRequirements
 from stowplan_scheduler.quantity import milli_value, parse_quantity, value
 from stowplan_scheduler.resources import (
@@ -19,7 +20,6 @@ from stowplan_scheduler.resources import (
     MEMORY,
     aggregate_limits,
     aggregate_requests,
-    is_pod_level_resource,
     pod_level_requests_set,
     pod_requests,
 )

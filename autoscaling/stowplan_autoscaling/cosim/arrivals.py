@@ -19,7 +19,7 @@ from stowplan_scheduler.objects import key_of
 from .load.applications import Applications, RecordedDelay, Task, run_delay
 
 if TYPE_CHECKING:
-    from stowplan_autoscaling.demand import ObjectKey, Trace, TraceEvent
+    from stowplan_autoscaling.demand.simkube import ObjectKey, Trace, TraceEvent
     from stowplan_autoscaling.kernel import Timer
     from stowplan_autoscaling.spec.demand import Demand, JobArrivals, TraceReplay
 

@@ -6,8 +6,9 @@ from collections import defaultdict
 from collections.abc import Callable
 from typing import TYPE_CHECKING, Final
 
-from stowplan_autoscaling.cluster.kubelet import ApplicationModel, ContainerModel, Kubelets, fixed
-from stowplan_autoscaling.cluster.kubelet.application import Probe
+from stowplan_autoscaling.cluster.kubelet.application import ApplicationModel, ContainerModel, Probe
+from stowplan_autoscaling.cluster.kubelet.delays import fixed
+from stowplan_autoscaling.cluster.kubelet.kubelets import Kubelets
 from stowplan_autoscaling.inputs.workloads import REVISION_HASH_LABEL
 from stowplan_autoscaling.loading.dumps.health import broken_pods
 from stowplan_autoscaling.loading.owners import at

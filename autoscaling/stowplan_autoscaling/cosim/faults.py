@@ -23,7 +23,7 @@ from .observers.pods import DONE
 from .upgrade import NodeUpgrade, add_replacement, start_up
 
 if TYPE_CHECKING:
-    from stowplan_autoscaling.cluster.kubelet import Kubelets
+    from stowplan_autoscaling.cluster.kubelet.kubelets import Kubelets
     from stowplan_autoscaling.cluster.node_faults import NodeFaults
     from stowplan_autoscaling.spec.faults import Fault
     from stowplan_autoscaling.supply.loops.base import SupplyLoop

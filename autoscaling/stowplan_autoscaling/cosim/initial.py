@@ -29,7 +29,7 @@ from .installing import scale_into_bounds
 from .restarts import restarted_pods
 
 if TYPE_CHECKING:
-    from stowplan_autoscaling.keda import ScaledObject
+    from stowplan_autoscaling.keda.objects import ScaledObject
     from stowplan_autoscaling.loading.load import LoadedSimulation
     from stowplan_autoscaling.loading.manifests import Manifest
     from stowplan_autoscaling.supply.provider import Provider

@@ -10,7 +10,7 @@ from msgspec.structs import replace
 
 from stowplan_autoscaling.cluster.controllers.job.policies import judge_failure
 from stowplan_autoscaling.cluster.errors import ApiError
-from stowplan_autoscaling.cluster.kubelet import fixed
+from stowplan_autoscaling.cluster.kubelet.delays import fixed
 from stowplan_autoscaling.cluster.objects.batch import PodFailurePolicy
 from stowplan_autoscaling.cluster.pods import FAILED, SUCCEEDED, ClusterPod
 from stowplan_autoscaling.inputs.keys import BATCH, Key

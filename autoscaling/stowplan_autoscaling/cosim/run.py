@@ -9,15 +9,9 @@ from typing import TYPE_CHECKING
 from stowplan_autoscaling.cosim.observers.loop_reports import loop_reports
 from stowplan_autoscaling.kernel import LivelockError
 from stowplan_autoscaling.loading.drill_faults import without_faults
-from stowplan_autoscaling.results import (
-    INTERRUPTED,
-    MemorySink,
-    Recorder,
-    ResultSink,
-    RunHeader,
-    RunReport,
-    UnfinishedError,
-)
+from stowplan_autoscaling.results.recorder import INTERRUPTED, Recorder, RunHeader, UnfinishedError
+from stowplan_autoscaling.results.report import RunReport
+from stowplan_autoscaling.results.sink import MemorySink, ResultSink
 
 from .assembly import Assembly
 from .diagnosis.diagnosis import Diagnosis

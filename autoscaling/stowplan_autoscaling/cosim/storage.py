@@ -11,7 +11,7 @@ from stowplan_autoscaling.loading.preparing.storage import zones_of
 from stowplan_autoscaling.supply.pools import POOL_LABEL
 
 if TYPE_CHECKING:
-    from stowplan_autoscaling.cluster.kubelet import Kubelets
+    from stowplan_autoscaling.cluster.kubelet.kubelets import Kubelets
     from stowplan_scheduler.framework.cluster import Stores
 
     from .world import World

@@ -22,7 +22,7 @@ from .initial import scaled_objects
 from .one_off_pods import OneOffPods
 
 if TYPE_CHECKING:
-    from stowplan_autoscaling.keda import ScaledObject
+    from stowplan_autoscaling.keda.objects import ScaledObject
     from stowplan_autoscaling.loading.manifests import Manifest
     from stowplan_autoscaling.spec.timeline import Change
 

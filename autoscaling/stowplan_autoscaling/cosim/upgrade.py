@@ -40,7 +40,7 @@ from .observers.node_pools import pool_name, state_of
 from .observers.pods import DONE
 
 if TYPE_CHECKING:
-    from stowplan_autoscaling.cluster.kubelet import Kubelets
+    from stowplan_autoscaling.cluster.kubelet.kubelets import Kubelets
     from stowplan_autoscaling.cluster.pods import ClusterPod
     from stowplan_autoscaling.spec.faults import Upgrade
     from stowplan_autoscaling.supply.loops.base import SupplyLoop

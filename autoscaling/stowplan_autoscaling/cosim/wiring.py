@@ -13,14 +13,11 @@ from stowplan_autoscaling.demand.pods import Startup
 from stowplan_autoscaling.demand.service import ServiceModel
 from stowplan_autoscaling.demand.worker import WorkerModel
 from stowplan_autoscaling.hpa.controller import HPAFlags
-from stowplan_autoscaling.metrics import (
-    AdapterConfig,
-    Housekeeping,
-    MetricsServerConfig,
-    Outage,
-    PrometheusConfig,
-    ScrapeFaults,
-)
+from stowplan_autoscaling.metrics.adapter import AdapterConfig
+from stowplan_autoscaling.metrics.faults import Outage, ScrapeFaults
+from stowplan_autoscaling.metrics.housekeeping import Housekeeping
+from stowplan_autoscaling.metrics.metrics_server import MetricsServerConfig
+from stowplan_autoscaling.metrics.prometheus import PrometheusConfig
 from stowplan_autoscaling.spec.demand import Downstream, PodCosts, WebService, WorkerService
 from stowplan_autoscaling.spec.metrics import ChanceFaults, MetricsSpec
 from stowplan_autoscaling.spec.settings import ControllersSpec, KubeletSpec, StartUp

@@ -5,14 +5,14 @@ from __future__ import annotations
 from typing import TYPE_CHECKING, Literal
 
 from stowplan_autoscaling.kernel import SECOND
-from stowplan_autoscaling.results import EventRecord
+from stowplan_autoscaling.results.records import EventRecord
 
 if TYPE_CHECKING:
     from stowplan_autoscaling.cluster.api_server import ApiServer
     from stowplan_autoscaling.cluster.client import Recorder as EventRecorder
     from stowplan_autoscaling.kernel import Kernel
     from stowplan_autoscaling.loading.load import LoadedSimulation
-    from stowplan_autoscaling.results import Recorder
+    from stowplan_autoscaling.results.recorder import Recorder
     from stowplan_autoscaling.spec.simulation import SimulationSpec
     from stowplan_autoscaling.streams import Streams
 

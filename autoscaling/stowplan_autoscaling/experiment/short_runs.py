@@ -8,7 +8,7 @@ from dataclasses import dataclass, replace
 from functools import cached_property, partial
 from typing import TYPE_CHECKING, Any, Final
 
-from stowplan_autoscaling.cosim import run
+from stowplan_autoscaling.cosim.run import run
 from stowplan_autoscaling.edits.candidate import candidate_patches
 from stowplan_autoscaling.edits.groups.offers import offer_for
 from stowplan_autoscaling.edits.groups.settings import check_group_edits, group_edits_of
@@ -22,7 +22,8 @@ from stowplan_autoscaling.loading.load import load_simulation, read_document
 from stowplan_autoscaling.loading.manifests import Files
 from stowplan_autoscaling.loading.pools.group_objects import is_group_object
 from stowplan_autoscaling.loading.pools.hidden_timers import TIMER_FLAGS
-from stowplan_autoscaling.results import FolderSink, RunReport, read_summary
+from stowplan_autoscaling.results.folder import FolderSink, read_summary
+from stowplan_autoscaling.results.report import RunReport
 from stowplan_autoscaling.runs.executors.cell import COMPLETE, Cell, folder_of
 from stowplan_autoscaling.runs.executors.executor import Silent
 from stowplan_autoscaling.runs.executors.run_queue import Run

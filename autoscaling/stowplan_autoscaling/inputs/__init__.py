@@ -5,9 +5,6 @@
 
 from __future__ import annotations
 
-from .cluster_input import ClusterInput
 from .errors import InputError
-from .load import load_cluster
-from .openb import GPU_RESOURCE, MODEL_LABEL, inflate
 
-__all__ = ["GPU_RESOURCE", "MODEL_LABEL", "ClusterInput", "InputError", "inflate", "load_cluster"]
+__all__ = ["InputError"]

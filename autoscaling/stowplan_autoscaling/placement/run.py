@@ -48,7 +48,7 @@ from .outcome import Decisions, Explained, Outcome, PendingPod, Victim
 from .volumes import StaticVolumes
 
 if TYPE_CHECKING:
-    from stowplan_autoscaling.inputs import ClusterInput
+    from stowplan_autoscaling.inputs.cluster_input import ClusterInput
     from stowplan_scheduler.config import KubeSchedulerConfiguration
     from stowplan_scheduler.framework.handle import PluginFactory
     from stowplan_scheduler.framework.pod_info import PodInfo

@@ -5,8 +5,9 @@ from __future__ import annotations
 from dataclasses import dataclass
 from typing import TYPE_CHECKING
 
+from stowplan_scheduler.names import is_scalar_resource
 from stowplan_scheduler.quantity import NANOS, QuantityError, format_quantity, milli_value, parse_quantity, value
-from stowplan_scheduler.resources import CPU, EPHEMERAL_STORAGE, MEMORY, is_scalar_resource
+from stowplan_scheduler.resources import CPU, EPHEMERAL_STORAGE, MEMORY
 
 if TYPE_CHECKING:
     from collections.abc import Sequence

@@ -42,7 +42,7 @@ from .sides import with_side_names
 from .steps import Steps
 
 if TYPE_CHECKING:
-    from stowplan_autoscaling.drills import DrillReport
+    from stowplan_autoscaling.drills.result import DrillReport
     from stowplan_autoscaling.tuning.result import TuningReport
 
 _OF_NODES: Final = ("costs", "pending", "packing", "supply")

@@ -8,7 +8,8 @@ from pathlib import Path
 import msgspec
 
 from stowplan_autoscaling.ecosystem.real_names import RealNames
-from stowplan_autoscaling.results import RunReport, read_summary
+from stowplan_autoscaling.results.folder import read_summary
+from stowplan_autoscaling.results.report import RunReport
 from stowplan_autoscaling.runs.storage.comparison import CandidateReport, ComparisonReport
 
 

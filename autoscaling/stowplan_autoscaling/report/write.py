@@ -16,7 +16,7 @@ from .page import page
 from .steps import NO_STEPS, Steps
 
 if TYPE_CHECKING:
-    from stowplan_autoscaling.drills import DrillReport
+    from stowplan_autoscaling.drills.result import DrillReport
     from stowplan_autoscaling.tuning.result import TuningReport
 
 

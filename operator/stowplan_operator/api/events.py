@@ -17,7 +17,7 @@ from stowplan_scheduler.objects import ObjectMeta
 from .backoff import Chance
 from .call import STRATEGIC_MERGE_PATCH, Call, Reply, encode
 from .client import ApiClient
-from .event_series import NORMAL, WARNING, EventRecord, EventSeries, EventWrite, ObjectReference
+from .event_series import EventRecord, EventSeries, EventWrite, ObjectReference
 from .kinds import EVENTS
 
 log = logging.getLogger(__name__)
@@ -148,6 +148,3 @@ def reference_to(kind: str, metadata: ObjectMeta, api_version: str = "v1") -> Ob
         uid=metadata.uid,
         resource_version=metadata.resource_version,
     )
-
-
-__all__ = ["NORMAL", "WARNING", "EventRecord", "EventWriter", "ObjectReference", "reference_to"]

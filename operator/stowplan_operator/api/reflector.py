@@ -22,7 +22,7 @@ from stowplan_scheduler.objects import Pod
 from .backoff import Backoff, Chance
 from .call import Call, Query
 from .client import ApiClient, Stream
-from .decode import ADDED, DELETED, MODIFIED, Bookmark, ObjectDecoder, UndecodableError, WatchError
+from .decode import Bookmark, ObjectDecoder, UndecodableError, WatchError
 from .errors import ApiError, ExpiredError, UnreachableError
 from .kinds import Resource
 from .old_lists import OldLists
@@ -380,6 +380,3 @@ def _version_of(object: Any) -> str:
     if isinstance(object, dict):
         return str((object.get("metadata") or {}).get("resourceVersion") or "")
     return str(object.metadata.resource_version)
-
-
-__all__ = ["ADDED", "DELETED", "MODIFIED", "STALL_SECONDS", "Handler", "Reflector"]

@@ -20,8 +20,8 @@ OUTPUTS = ("table", "json", "yaml", "markdown")
 if TYPE_CHECKING:
     from collections.abc import Mapping
 
-    from stowplan_autoscaling.experiment import Plan
     from stowplan_autoscaling.extenders import ExtenderFunction
+    from stowplan_autoscaling.judge.plan import Plan
 
 _TYPED = "stowplan.compare_options"
 _NOT_REPEATED = frozenset({"seeds", "jobs", "quiet", "no_report"})

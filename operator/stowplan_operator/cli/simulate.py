@@ -25,8 +25,11 @@ if TYPE_CHECKING:
     from collections.abc import Callable, Mapping
 
     from stowplan_autoscaling.extenders import ExtenderFunction
-    from stowplan_autoscaling.inputs import ClusterInput
-    from stowplan_autoscaling.placement import ConfigurationReport, Outcome, PlacementOptions, Report, Shape
+    from stowplan_autoscaling.inputs.cluster_input import ClusterInput
+    from stowplan_autoscaling.placement.outcome import Outcome
+    from stowplan_autoscaling.placement.report import ConfigurationReport, Report
+    from stowplan_autoscaling.placement.run import PlacementOptions
+    from stowplan_autoscaling.placement.shape import Shape
     from stowplan_scheduler.framework.handle import PluginFactory
 
     from .configurations import Named
@@ -157,7 +160,7 @@ def simulate(
                 )
             )
         )
-    from stowplan_autoscaling.placement import PlacementOptions
+    from stowplan_autoscaling.placement.run import PlacementOptions
     from stowplan_operator.garbage import relax_collector
     from stowplan_scheduler.framework.selection import TieBreak
 
@@ -219,7 +222,8 @@ def _about(what: str, report: Progress | None) -> Callable[[int, int], None] | N
 
 
 def _read_cluster(sources: tuple[str, ...], report: Progress | None) -> ClusterInput:
-    from stowplan_autoscaling.inputs import InputError, load_cluster
+    from stowplan_autoscaling.inputs.errors import InputError
+    from stowplan_autoscaling.inputs.load import load_cluster
 
     try:
         return load_cluster(
@@ -237,7 +241,7 @@ def _inflated(data: ClusterInput, percent: int | None, seed: int) -> ClusterInpu
         return data
     from dataclasses import replace
 
-    from stowplan_autoscaling.inputs import GPU_RESOURCE, inflate
+    from stowplan_autoscaling.inputs.openb import GPU_RESOURCE, inflate
 
     if not any(node.status.allocatable.get(GPU_RESOURCE) for node in data.nodes):
         raise BadInput(f"--load: no node of the input has {GPU_RESOURCE}: it needs OpenB lists")
@@ -245,7 +249,7 @@ def _inflated(data: ClusterInput, percent: int | None, seed: int) -> ClusterInpu
 
 
 def _shape(text: str | None) -> Shape | None:
-    from stowplan_autoscaling.placement import ShapeError, parse_shape
+    from stowplan_autoscaling.placement.shape import ShapeError, parse_shape
 
     try:
         return None if text is None else parse_shape(text)
@@ -254,7 +258,7 @@ def _shape(text: str | None) -> Shape | None:
 
 
 def _pod_to_explain(data: ClusterInput, name: str | None) -> str | None:
-    from stowplan_autoscaling.placement import find_pod
+    from stowplan_autoscaling.placement.order import find_pod
 
     if name is None:
         return None
@@ -280,7 +284,8 @@ def _simulated(
     third_party: Mapping[str, PluginFactory],
     report: Progress | None,
 ) -> Report:
-    from stowplan_autoscaling.placement import SCHEMA, Report, cluster_report
+    from stowplan_autoscaling.placement.measure import cluster_report
+    from stowplan_autoscaling.placement.report import SCHEMA, Report
 
     results: list[ConfigurationReport] = []
     outcome: Outcome | None = None
@@ -313,7 +318,9 @@ def _run(
 
     from msgspec.structs import replace
 
-    from stowplan_autoscaling.placement import Placement, Timing, measure
+    from stowplan_autoscaling.placement.measure import measure
+    from stowplan_autoscaling.placement.report import Timing
+    from stowplan_autoscaling.placement.run import Placement
 
     placement = Placement(data, named.config, options, third_party=third_party, extenders=named.extenders)
     began = perf_counter()

@@ -23,7 +23,9 @@ if TYPE_CHECKING:
 
     from stowplan_autoscaling.extenders import ExtenderFunction
     from stowplan_autoscaling.loading.load import LoadedSimulation
-    from stowplan_autoscaling.results import FolderSink, ResultSink, RunReport
+    from stowplan_autoscaling.results.folder import FolderSink
+    from stowplan_autoscaling.results.report import RunReport
+    from stowplan_autoscaling.results.sink import ResultSink
 
 
 class Engine(Protocol):
@@ -64,14 +66,15 @@ class RunArguments:
 
 def engine() -> Engine:
     """Return the engine. Tests replace this function to use another one."""
-    from stowplan_autoscaling.cosim import run
+    from stowplan_autoscaling.cosim.run import run
 
     return run
 
 
 def run_simulation(arguments: RunArguments) -> int:
     """Reads, runs and shows. Returns the exit code: 0, or that of the signal which stopped the run."""
-    from stowplan_autoscaling.results import NullSink, UnfinishedError
+    from stowplan_autoscaling.results.recorder import UnfinishedError
+    from stowplan_autoscaling.results.sink import NullSink
     from stowplan_operator.garbage import relax_collector
 
     from .output.progress import progress
@@ -122,7 +125,7 @@ def _kept(arguments: RunArguments) -> str:
 
 
 def _load(arguments: RunArguments) -> LoadedSimulation:
-    from stowplan_autoscaling.inputs import InputError
+    from stowplan_autoscaling.inputs.errors import InputError
     from stowplan_autoscaling.loading.load import load_simulation
 
     from .configurations import third_party_plugins
@@ -142,8 +145,8 @@ def _load(arguments: RunArguments) -> LoadedSimulation:
 
 def _folder(arguments: RunArguments) -> FolderSink | None:
     """Create the results folder before the run begins, or return None if none is wanted."""
-    from stowplan_autoscaling.inputs import InputError
-    from stowplan_autoscaling.results import FolderSink
+    from stowplan_autoscaling.inputs.errors import InputError
+    from stowplan_autoscaling.results.folder import FolderSink
 
     if arguments.parquet and arguments.results is None:
         raise BadInput("--parquet: needs --results, the directory to write to")

@@ -12,7 +12,8 @@ from typing import Final
 from stowplan_operator.api.call import Call
 from stowplan_operator.api.client import ApiClient
 from stowplan_operator.api.errors import ApiError
-from stowplan_operator.api.events import EventRecord, EventWriter, ObjectReference
+from stowplan_operator.api.event_series import EventRecord, ObjectReference
+from stowplan_operator.api.events import EventWriter
 from stowplan_operator.worker.profile_work import PROFILE_LABEL
 
 from .metrics import OperatorMetrics

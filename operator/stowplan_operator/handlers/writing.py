@@ -11,7 +11,8 @@ from typing import Any, Final
 from stowplan_operator.api.apply import apply_status
 from stowplan_operator.api.client import ApiClient
 from stowplan_operator.api.errors import ApiError, ConflictError, NotFoundError
-from stowplan_operator.api.events import EventRecord, EventWriter, ObjectReference
+from stowplan_operator.api.event_series import EventRecord, ObjectReference
+from stowplan_operator.api.events import EventWriter
 
 from .listing import OURS
 from .names import API_VERSION, STATUS_MANAGER

@@ -11,18 +11,8 @@ simulations call extenders with `extenders.ExtenderClient`, which checks again.
 Only what does no IO is imported here: a check of a text needs no HTTP client.
 """
 
-from .addresses import check_address, parse_network
-from .rules import DEFAULT_RULES, REASONS, UrlRefusedError, UrlRules
+from .addresses import parse_network
+from .rules import DEFAULT_RULES, UrlRefusedError, UrlRules
 from .urls import check_url, is_host_name, split_url
 
-__all__ = [
-    "DEFAULT_RULES",
-    "REASONS",
-    "UrlRefusedError",
-    "UrlRules",
-    "check_address",
-    "check_url",
-    "is_host_name",
-    "parse_network",
-    "split_url",
-]
+__all__ = ["DEFAULT_RULES", "UrlRefusedError", "UrlRules", "check_url", "is_host_name", "parse_network", "split_url"]

@@ -27,8 +27,8 @@ from .stages import STAGES, StageResult
 from .without_runs import remove_earlier_question
 
 if TYPE_CHECKING:
-    from stowplan_autoscaling.drills import DrillReport
-    from stowplan_autoscaling.experiment import Executor
+    from stowplan_autoscaling.drills.result import DrillReport
+    from stowplan_autoscaling.runs.executors.executor import Executor
 
     from .sources import Inputs
 
@@ -204,7 +204,7 @@ class _Driver:
         question = self._question
         if question.drills is None:
             return None
-        from stowplan_autoscaling.drills import Rehearsal
+        from stowplan_autoscaling.drills.rehearsal import Rehearsal
         from stowplan_autoscaling.drills.runs import Runs
 
         with self._listener.drilling() as progress:

@@ -19,7 +19,7 @@ from stowplan_autoscaling.runs.storage.comparison import ComparisonReport, CostO
 from stowplan_autoscaling.spec.gate_conditions import CostLimit
 
 if TYPE_CHECKING:
-    from stowplan_autoscaling.drills import DrillReport
+    from stowplan_autoscaling.drills.result import DrillReport
 
 CAUTION: Final = "caution"
 HARM: Final = "harm"

@@ -11,7 +11,8 @@ from stowplan_autoscaling.loading.queries.migration import is_migration
 from stowplan_autoscaling.runs.storage.comparison import Ruling
 
 if TYPE_CHECKING:
-    from stowplan_autoscaling.experiment import Executor, Plan
+    from stowplan_autoscaling.judge.plan import Plan
+    from stowplan_autoscaling.runs.executors.executor import Executor
 
 
 def migration_check(

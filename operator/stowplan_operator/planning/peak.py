@@ -16,7 +16,7 @@ from stowplan_autoscaling.results.usual_peak import PeakCoverage
 from stowplan_autoscaling.runs.storage.directory import claimed
 
 if TYPE_CHECKING:
-    from stowplan_autoscaling.experiment import Plan
+    from stowplan_autoscaling.judge.plan import Plan
 
     from .inquiry import Inquiry
 

@@ -12,12 +12,15 @@ from stowplan_autoscaling.spec.gate_conditions import CostLimit
 from .proposal.change import Proposal
 
 if TYPE_CHECKING:
-    from stowplan_autoscaling.drills import DrillReport
-    from stowplan_autoscaling.drills import Settings as DrillSettings
-    from stowplan_autoscaling.experiment import ComparisonReport, Executor, Plan
+    from stowplan_autoscaling.drills.result import DrillReport
+    from stowplan_autoscaling.drills.settings import Settings as DrillSettings
     from stowplan_autoscaling.extenders import ExtenderFunction
+    from stowplan_autoscaling.judge.plan import Plan
+    from stowplan_autoscaling.runs.executors.executor import Executor
     from stowplan_autoscaling.runs.executors.runner import Progress
-    from stowplan_autoscaling.tuning import Budget, Rules, TuningReport
+    from stowplan_autoscaling.runs.storage.comparison import ComparisonReport
+    from stowplan_autoscaling.tuning.result import TuningReport
+    from stowplan_autoscaling.tuning.rules import Budget, Rules
     from stowplan_scheduler.framework.handle import PluginFactory
 
     from .sources import Inputs, Report, Sources

@@ -8,7 +8,7 @@ from typing import Final
 
 from msgspec.structs import replace
 
-from stowplan_autoscaling.experiment import ComparisonReport, Executor, Failures, LocalExecutor, Plan
+from stowplan_autoscaling.experiment.comparing import Failures
 from stowplan_autoscaling.experiment.small_run.running import (
     MOST_OF_CLUSTER,
     NeedsWholeClusterError,
@@ -16,9 +16,12 @@ from stowplan_autoscaling.experiment.small_run.running import (
     small_run,
 )
 from stowplan_autoscaling.judge.aggregation.costs import without_cost
+from stowplan_autoscaling.judge.plan import Plan
 from stowplan_autoscaling.kernel import MINUTE
-from stowplan_autoscaling.runs.executors.executor import Listener
+from stowplan_autoscaling.runs.executors.executor import Executor, Listener
+from stowplan_autoscaling.runs.executors.local import LocalExecutor
 from stowplan_autoscaling.runs.executors.runner import InProcess
+from stowplan_autoscaling.runs.storage.comparison import ComparisonReport
 from stowplan_autoscaling.spec.gate_conditions import CostLimit
 
 from .gate import HARM, NO_BACKTEST, NOT_EVALUATED, cost_objections, statuses_of, tripped

@@ -75,7 +75,7 @@ def asked_by_file(question: Question, source: str) -> Question:
     document = read_document(source, Files(source)) if Path(source).is_file() else None
     if at(document, "spec").get("change") is None:
         return question
-    from stowplan_autoscaling.drills import Settings as DrillSettings
+    from stowplan_autoscaling.drills.settings import Settings as DrillSettings
 
     from .simulation_sources import WrittenSources
 

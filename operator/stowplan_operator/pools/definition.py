@@ -14,7 +14,7 @@ from stowplan_autoscaling.loading.manifests import Manifest
 from stowplan_autoscaling.loading.pools.from_spec import pools_of
 from stowplan_autoscaling.loading.pools.instance_types import Catalog, InstanceTypes
 from stowplan_autoscaling.loading.validation.node_labels import check_key, check_labels, check_value
-from stowplan_autoscaling.prices import NO_PRICES
+from stowplan_autoscaling.prices.book import NO_PRICES
 from stowplan_autoscaling.spec.cluster import Taint
 from stowplan_autoscaling.spec.errors import field_error
 from stowplan_autoscaling.spec.node_pools import InstanceType

@@ -10,7 +10,7 @@ import msgspec
 
 from stowplan_autoscaling.loading.manifests import Manifest
 from stowplan_autoscaling.loading.pools.instance_types import Catalog, InstanceTypes
-from stowplan_autoscaling.prices import NO_PRICES
+from stowplan_autoscaling.prices.book import NO_PRICES
 from stowplan_autoscaling.prices.generic import estimated_price
 from stowplan_autoscaling.prices.rates import family_of_type
 from stowplan_autoscaling.spec.simulation import SimulationSpec

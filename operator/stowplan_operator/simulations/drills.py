@@ -6,8 +6,8 @@ from typing import Any
 
 import msgspec
 
-from stowplan_autoscaling.drills import DrillReport, DrillResult
 from stowplan_autoscaling.drills.headline import headline
+from stowplan_autoscaling.drills.result import DrillReport, DrillResult
 from stowplan_autoscaling.ecosystem.real_names import RealNames
 from stowplan_autoscaling.judge.verdicts.fault_rules import SEVERITY
 from stowplan_autoscaling.text.clauses import sentence

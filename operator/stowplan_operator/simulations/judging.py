@@ -9,9 +9,9 @@ import msgspec
 
 from stowplan_autoscaling.answer.change_answer import headline_of
 from stowplan_autoscaling.answer.parts import coverage_lines, warnings
-from stowplan_autoscaling.experiment import ComparisonReport, Plan
 from stowplan_autoscaling.fitting.directory import PROPOSED
 from stowplan_autoscaling.inputs.formats.amounts import HOURS_PER_MONTH
+from stowplan_autoscaling.judge.plan import Plan
 from stowplan_autoscaling.judge.verdicts.ranking import meets_limits
 from stowplan_autoscaling.loading.known import labels_of_node
 from stowplan_autoscaling.loading.load import LoadedSimulation
@@ -23,6 +23,7 @@ from stowplan_autoscaling.results.releases import AfterReleases
 from stowplan_autoscaling.results.review import FILTER, Review
 from stowplan_autoscaling.runs.executors.cell import folder_of
 from stowplan_autoscaling.runs.measures.run_tables import read_rows
+from stowplan_autoscaling.runs.storage.comparison import ComparisonReport
 from stowplan_autoscaling.text.clauses import sentence
 from stowplan_operator.planning.gate import NO_BACKTEST, NOT_EVALUATED, statuses_of, tripped
 from stowplan_operator.planning.question import Answer

@@ -6,7 +6,8 @@ from collections.abc import Mapping
 from typing import Any, Final
 
 from stowplan_autoscaling.spec.simulation import API_VERSION
-from stowplan_operator.resources import compile_profile, read_profile
+from stowplan_operator.resources.compile import compile_profile
+from stowplan_operator.resources.reading import read_profile
 from stowplan_operator.resources.scheduler_profile import KIND
 from stowplan_scheduler.framework.handle import PluginFactory
 

@@ -16,16 +16,16 @@ from stowplan_autoscaling.answer.finding_order import cluster_findings
 from stowplan_autoscaling.answer.parts import MONTHLY
 from stowplan_autoscaling.answer.transitions import present_cost
 from stowplan_autoscaling.ecosystem.real_names import RealNames
-from stowplan_autoscaling.experiment import ComparisonReport
 from stowplan_autoscaling.judge.amounts import money
 from stowplan_autoscaling.loading.load import parse_simulation
 from stowplan_autoscaling.results.allocation import BYTES_PER_CORE, NO_LABEL, UNALLOCATED, BillSplit, Share
 from stowplan_autoscaling.results.findings import is_broken
+from stowplan_autoscaling.runs.storage.comparison import ComparisonReport
 from stowplan_autoscaling.text.clauses import sentence
 from stowplan_autoscaling.text.durations import seconds
-from stowplan_autoscaling.tuning import Budget, Rules, TuningReport
 from stowplan_autoscaling.tuning.equal_limits import held_cut_lines
-from stowplan_autoscaling.tuning.result import ChangeReport, JobSaving, Point
+from stowplan_autoscaling.tuning.result import ChangeReport, JobSaving, Point, TuningReport
+from stowplan_autoscaling.tuning.rules import Budget, Rules
 from stowplan_autoscaling.tuning.sentences import Cost, best_job_saving, with_summary
 from stowplan_operator.planning.question import DEFAULT_LOOKBACK, Answer, TuningAnswer, TuningOptions
 from stowplan_operator.planning.simulation_sources import document_of

@@ -9,12 +9,14 @@ from pathlib import Path
 
 import msgspec
 
-from stowplan_autoscaling.drills import DrillReport
-from stowplan_autoscaling.experiment import ComparisonReport, ExecutorError, Failures, Plan, WorkerLostError
+from stowplan_autoscaling.drills.result import DrillReport
+from stowplan_autoscaling.experiment.comparing import Failures
 from stowplan_autoscaling.fitting.output import duration
 from stowplan_autoscaling.inputs.errors import FieldError, InputError, ShortHistoryError
-from stowplan_autoscaling.runs.executors.executor import Silent
+from stowplan_autoscaling.judge.plan import Plan
+from stowplan_autoscaling.runs.executors.executor import ExecutorError, Silent, WorkerLostError
 from stowplan_autoscaling.runs.executors.runner import Progress, RunFailedError
+from stowplan_autoscaling.runs.storage.comparison import ComparisonReport
 from stowplan_autoscaling.spec.values import parse_duration
 from stowplan_autoscaling.text.terms import resource_terms
 from stowplan_autoscaling.tuning.result import TuningReport
@@ -23,8 +25,8 @@ from stowplan_operator.planning import Prepared, PrometheusError
 from stowplan_operator.planning.driver import advised, answered
 from stowplan_operator.planning.question import Listener
 from stowplan_operator.planning.sources import Report, silent
-from stowplan_operator.resources import ProfileError
-from stowplan_operator.snapshot import SnapshotError
+from stowplan_operator.resources.problems import ProfileError
+from stowplan_operator.snapshot.listing import SnapshotError
 from stowplan_scheduler.plugins.registry import load_third_party
 
 from .drills import with_drills

@@ -16,7 +16,8 @@ import msgspec
 from stowplan_operator.api import pods, volumes
 from stowplan_operator.api.call import Call, Caller, Reply
 from stowplan_operator.api.client import ApiClient
-from stowplan_operator.api.events import EventRecord, EventWriter, ObjectReference
+from stowplan_operator.api.event_series import EventRecord, ObjectReference
+from stowplan_operator.api.events import EventWriter
 from stowplan_scheduler.effects import ClaimWrite, ReleaseClaim
 from stowplan_scheduler.objects import Pod, PodCondition
 from stowplan_scheduler.timestamps import NANOSECONDS, format_time

@@ -9,15 +9,10 @@ from collections.abc import Callable, Iterable, Mapping, Sequence
 from functools import lru_cache
 from typing import Final
 
+from stowplan_scheduler.names import is_attachable_volume_resource, is_hugepage_resource
 from stowplan_scheduler.objects import Pod
 from stowplan_scheduler.quantity import NANOS
-from stowplan_scheduler.resources import (
-    Requests,
-    is_attachable_volume_resource,
-    is_hugepage_resource,
-    pod_limits,
-    pod_requests,
-)
+from stowplan_scheduler.resources import Requests, pod_limits, pod_requests
 
 from .exposition import go_float, header, quoted
 from .metric_table import RESOURCES, Metric

@@ -21,8 +21,6 @@ from .node_info import NodeInfo, add_counts, claim_keys, pod_changes
 from .node_tree import NodeTree
 from .snapshot import NO_PODS, RowChange, Snapshot, SnapshotDelta, SnapshotInconsistent
 
-__all__ = ["Cache", "CacheCorruptedError", "CacheError", "PodRef", "SnapshotInconsistent"]
-
 PodRef = PodInfo | Pod
 """A pod to look up: its uid counts, and its node where upstream compares that."""
 

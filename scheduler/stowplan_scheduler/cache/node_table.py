@@ -26,7 +26,7 @@ from .counters import CounterRegistry
 from .flags import all_true
 from .node_info import NodeInfo
 from .pod_locations import PodLocations
-from .snapshot import RowChange, Snapshot, SnapshotDelta
+from .snapshot import Snapshot, SnapshotDelta
 
 Int64s = NDArray[np.int64]
 Int32s = NDArray[np.int32]
@@ -393,6 +393,3 @@ class NodeTable:
             answer = bool(self.allocatable(resource).all())
             self._all_have[resource] = (self.node_version, answer)
         return answer
-
-
-__all__ = ["ABSENT", "Bools", "ChangeLog", "Int32s", "Int64s", "Interned", "LabelColumn", "NodeTable", "RowChange"]

@@ -11,83 +11,39 @@ from collections.abc import Mapping
 from stowplan_scheduler.versions import DEFAULT_VERSION, KubernetesVersion
 
 from .decode import RawArgs, decode_configuration, decode_text
-from .defaults import DEFAULT_SCHEDULER_NAME, apply_defaults, default_configuration
-from .errors import ConfigurationError, Stage, configuration_error_text
-from .merge import DEFAULT_PLUGINS
-from .plugin_args import (
-    DefaultPreemptionArgs,
-    DynamicResourcesArgs,
-    InterPodAffinityArgs,
-    NodeAffinityArgs,
-    NodeResourcesBalancedAllocationArgs,
-    NodeResourcesFitArgs,
-    PodTopologySpreadArgs,
-    RequestedToCapacityRatioParam,
-    ResourceSpec,
-    ScoringStrategy,
-    UtilizationShapePoint,
-    VolumeBindingArgs,
-    default_args,
-)
-from .profiles import BUNDLED, POINTS, REGISTRY, EffectiveProfile, PluginTraits, effective_profiles
+from .defaults import apply_defaults, default_configuration
+from .errors import ConfigurationError
+from .plugin_args import NodeAffinityArgs, PodTopologySpreadArgs
+from .profiles import BUNDLED, REGISTRY, EffectiveProfile, PluginTraits, effective_profiles
 from .types import (
     DEFAULT_EXTENDER_TIMEOUT,
-    ClientConnectionConfiguration,
     Extender,
-    ExtenderManagedResource,
     ExtenderTLSConfig,
     KubeSchedulerConfiguration,
     KubeSchedulerProfile,
     LeaderElectionConfiguration,
-    Plugin,
-    PluginConfig,
-    Plugins,
-    PluginSet,
 )
 from .validation import validate_configuration
 
 __all__ = [
     "BUNDLED",
     "DEFAULT_EXTENDER_TIMEOUT",
-    "DEFAULT_PLUGINS",
-    "DEFAULT_SCHEDULER_NAME",
-    "POINTS",
     "REGISTRY",
-    "ClientConnectionConfiguration",
     "ConfigurationError",
-    "DefaultPreemptionArgs",
-    "DynamicResourcesArgs",
     "EffectiveProfile",
     "Extender",
-    "ExtenderManagedResource",
     "ExtenderTLSConfig",
-    "InterPodAffinityArgs",
     "KubeSchedulerConfiguration",
     "KubeSchedulerProfile",
     "LeaderElectionConfiguration",
     "NodeAffinityArgs",
-    "NodeResourcesBalancedAllocationArgs",
-    "NodeResourcesFitArgs",
-    "Plugin",
-    "PluginConfig",
-    "PluginSet",
     "PluginTraits",
-    "Plugins",
     "PodTopologySpreadArgs",
     "RawArgs",
-    "RequestedToCapacityRatioParam",
-    "ResourceSpec",
-    "ScoringStrategy",
-    "Stage",
-    "UtilizationShapePoint",
-    "VolumeBindingArgs",
-    "configuration_error_text",
-    "default_args",
     "default_configuration",
     "effective_profiles",
     "load_configuration",
     "load_configuration_text",
-    "validate_configuration",
 ]
 
 

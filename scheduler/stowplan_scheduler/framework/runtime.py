@@ -433,6 +433,3 @@ def _empty_set(plugins: Sequence[str]) -> Status:
     if len(plugins) == 1:
         return unresolvable(f"node(s) didn't satisfy plugin {plugins[0]}")
     return unresolvable(f"node(s) didn't satisfy plugin(s) [{' '.join(sorted(plugins))}] simultaneously")
-
-
-__all__ = ["Decision", "FitFailure", "NoNodesError", "PreFilterOutcome", "Profile"]

@@ -29,18 +29,6 @@ from stowplan_scheduler.framework.interface import (
     ScorePlugin,
 )
 
-__all__ = [
-    "BUNDLED",
-    "ENTRY_POINT_GROUP",
-    "IN_TREE",
-    "LATER_IN_TREE",
-    "PluginFactory",
-    "PluginHandle",
-    "PluginLoadError",
-    "extension_points",
-    "load_third_party",
-]
-
 """Where other distributions register a subclass of Plugin whose constructor takes (args, handle)."""
 
 

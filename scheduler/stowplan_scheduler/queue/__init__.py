@@ -4,11 +4,11 @@ from __future__ import annotations
 
 from .backoff_queue import earlier
 from .gates import PreEnqueueGates
-from .hints import HintMap, Strategy
+from .hints import HintMap
 from .measured import MeasuredGates
 from .nominator import NominatingMode
 from .object_events import node_update_events, pod_update_events
-from .places import AlreadyQueuedError, PendingPods, Place, QueueInvariantError
+from .places import AlreadyQueuedError, Place
 from .queued_pod import SECOND, SET_ASIDE, QueuedPodInfo, move_order
 from .scheduling_queue import SchedulingQueue
 
@@ -19,13 +19,10 @@ __all__ = [
     "HintMap",
     "MeasuredGates",
     "NominatingMode",
-    "PendingPods",
     "Place",
     "PreEnqueueGates",
-    "QueueInvariantError",
     "QueuedPodInfo",
     "SchedulingQueue",
-    "Strategy",
     "earlier",
     "move_order",
     "node_update_events",

@@ -6,9 +6,11 @@ from collections import Counter
 import pytest
 
 from autoscaling.cosim.scenes import deployment, node, play, scene
-from stowplan_autoscaling.inputs import InputError, load_cluster
+from stowplan_autoscaling.inputs import InputError
+from stowplan_autoscaling.inputs.load import load_cluster
 from stowplan_autoscaling.loading.load import load_simulation
-from stowplan_autoscaling.placement import Placement, PlacementOptions
+from stowplan_autoscaling.placement import Placement
+from stowplan_autoscaling.placement.run import PlacementOptions
 from stowplan_scheduler.config import default_configuration
 from stowplan_scheduler.devices import cel
 from support import devices

@@ -11,7 +11,7 @@ from hypothesis import strategies as st
 
 from stowplan_autoscaling.cluster.objects.nodes import Node
 from stowplan_autoscaling.cluster.pods import ClusterPod
-from stowplan_autoscaling.contention import CpuShares, CpuTree
+from stowplan_autoscaling.contention.cpu import CpuShares, CpuTree
 from stowplan_autoscaling.cosim.load.cpu_allocation import TRIFLE
 from stowplan_autoscaling.cosim.load.usage_table import Floats, Ints, NodeColumns, Roster
 from stowplan_scheduler.objects import Container, NodeStatus, ObjectMeta, PodSpec, ResourceRequirements

@@ -8,7 +8,8 @@ from collections import Counter
 import pytest
 
 from autoscaling.cosim.scenes import hpa, play
-from stowplan_autoscaling.inputs import InputError, load_cluster
+from stowplan_autoscaling.inputs import InputError
+from stowplan_autoscaling.inputs.load import load_cluster
 from stowplan_autoscaling.loading.load import load_simulation
 from stowplan_autoscaling.results import PodRecord
 from support.eks_dump import PROXY, Dump, autoscaler, eks, stored, template, workload

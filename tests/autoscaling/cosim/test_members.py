@@ -10,7 +10,7 @@ from hypothesis import given, settings
 from hypothesis import strategies as st
 
 from stowplan_autoscaling.cosim.load.running_pods import Member, Members
-from stowplan_autoscaling.demand import PodColumns
+from stowplan_autoscaling.demand.pods import PodColumns
 from support.sweeps import sampled
 
 

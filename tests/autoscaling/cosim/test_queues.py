@@ -8,7 +8,7 @@ from typing import Any
 import pytest
 
 from autoscaling.cosim.scenes import deployment, hpa, play, scene, steps, visits
-from stowplan_autoscaling.demand import Service
+from stowplan_autoscaling.demand.service import Service
 from stowplan_autoscaling.results import AutoscalerSample, ServiceSample
 
 WORKER = "Deployment shop/worker"

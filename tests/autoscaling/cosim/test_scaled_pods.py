@@ -10,7 +10,7 @@ import pytest
 
 from autoscaling.cosim.scenes import deployment, hpa, play, scene, steps, visits
 from stowplan_autoscaling.cosim import assembly
-from stowplan_autoscaling.metrics import MetricsServer
+from stowplan_autoscaling.metrics.metrics_server import MetricsServer
 from stowplan_autoscaling.results import AutoscalerSample, PodRecord
 
 CPU = {"name": "cpu", "target": {"type": "Utilization", "averageUtilization": 50}}

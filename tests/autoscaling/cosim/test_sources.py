@@ -9,7 +9,7 @@ from unittest.mock import patch
 import pytest
 
 from autoscaling.cosim.scenes import Played, deployment, hpa, play, scene, steps, visits
-from stowplan_autoscaling.demand import Fleet
+from stowplan_autoscaling.demand.fleet import Fleet
 from stowplan_autoscaling.inputs.errors import InputError
 from stowplan_autoscaling.resources import load_simulation
 from stowplan_autoscaling.results import AutoscalerSample

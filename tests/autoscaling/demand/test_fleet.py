@@ -9,10 +9,12 @@ import pytest
 from hypothesis import given, settings
 from hypothesis import strategies as st
 
-from stowplan_autoscaling.demand import Fleet, PodColumns, Service, ServiceModel, Startup
 from stowplan_autoscaling.demand.ceilings import ApiQuota
+from stowplan_autoscaling.demand.fleet import Fleet
+from stowplan_autoscaling.demand.pods import PodColumns, Startup
 from stowplan_autoscaling.demand.series import Repeated, Series, constant, pulse, ramp, steps
 from stowplan_autoscaling.demand.series.lines import Lines
+from stowplan_autoscaling.demand.service import Service, ServiceModel
 from support.sweeps import sampled
 
 MODELS = (

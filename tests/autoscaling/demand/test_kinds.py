@@ -9,9 +9,11 @@ import pytest
 from hypothesis import given, settings
 from hypothesis import strategies as st
 
-from stowplan_autoscaling.demand import Fleet, PodColumns, Service, ServiceModel, Startup
 from stowplan_autoscaling.demand.ceilings import ApiQuota
+from stowplan_autoscaling.demand.fleet import Fleet
+from stowplan_autoscaling.demand.pods import PodColumns, Startup
 from stowplan_autoscaling.demand.series import Floats, Series, constant, ramp, steps
+from stowplan_autoscaling.demand.service import Service, ServiceModel
 from support.sweeps import sampled
 
 MODELS = (

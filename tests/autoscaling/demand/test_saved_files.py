@@ -6,7 +6,7 @@ import json
 
 import pytest
 
-from stowplan_autoscaling.demand import ReadOptions, read_recording
+from stowplan_autoscaling.demand.recorded import ReadOptions, read_recording
 from stowplan_autoscaling.inputs import InputError
 
 T = 1_772_445_600

@@ -6,7 +6,10 @@ import math
 
 import numpy as np
 
-from stowplan_autoscaling.demand import Fleet, PodColumns, Service, ServiceModel, constant
+from stowplan_autoscaling.demand.fleet import Fleet
+from stowplan_autoscaling.demand.pods import PodColumns
+from stowplan_autoscaling.demand.series import constant
+from stowplan_autoscaling.demand.service import Service, ServiceModel
 
 
 def test_the_traffic_of_all_services_is_that_of_each_but_for_the_order_of_sums() -> None:

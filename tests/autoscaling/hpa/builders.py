@@ -7,19 +7,12 @@ from collections.abc import Mapping, Sequence
 from msgspec.structs import replace
 
 from stowplan_autoscaling.cluster.pods import FAILED, FALSE, PENDING, RUNNING, TRUE, ClusterPod
-from stowplan_autoscaling.hpa import (
-    HorizontalController,
-    HorizontalPodAutoscaler,
-    MetricsError,
-    Outcome,
-    PodMetric,
-    Scale,
-    ScaleError,
-    admit,
-)
+from stowplan_autoscaling.hpa.controller import HorizontalController
+from stowplan_autoscaling.hpa.metrics import MetricsError, PodMetric
 from stowplan_autoscaling.hpa.objects import (
     CrossVersionObjectReference,
     ExternalMetricSource,
+    HorizontalPodAutoscaler,
     HorizontalPodAutoscalerBehavior,
     HorizontalPodAutoscalerSpec,
     HPAScalingPolicy,
@@ -30,8 +23,12 @@ from stowplan_autoscaling.hpa.objects import (
     ObjectMetricSource,
     PodsMetricSource,
     ResourceMetricSource,
+    Scale,
+    ScaleError,
 )
 from stowplan_autoscaling.hpa.pod_groups import ReadinessRules
+from stowplan_autoscaling.hpa.sync import Outcome
+from stowplan_autoscaling.hpa.validation import admit
 from stowplan_scheduler.objects import Container, LabelSelector, ObjectMeta, PodSpec, PodStatus, ResourceRequirements
 from stowplan_scheduler.quantity import parse_quantity, quantity_text
 from stowplan_scheduler.selectors import LabelQuery

@@ -8,8 +8,9 @@ import msgspec
 import pytest
 
 from autoscaling.hpa.builders import behavior, cpu, hpa, policy, rules
-from stowplan_autoscaling.hpa import HorizontalPodAutoscaler, InvalidHPAError, admit
 from stowplan_autoscaling.hpa.defaults import DEFAULT_METRICS, DEFAULT_SCALE_DOWN, DEFAULT_SCALE_UP
+from stowplan_autoscaling.hpa.objects import HorizontalPodAutoscaler
+from stowplan_autoscaling.hpa.validation import InvalidHPAError, admit
 
 
 def test_an_empty_spec_means_80_percent_cpu_and_at_least_one_replica() -> None:

@@ -11,17 +11,21 @@ from msgspec.structs import replace
 
 from autoscaling.hpa.builders import NOW, SECOND, behavior, policy, rules, template
 from stowplan_autoscaling.cluster.pods import FAILED, FALSE, PENDING, RUNNING, TRUE, UNKNOWN, ClusterPod
-from stowplan_autoscaling.hpa import HorizontalController, HorizontalPodAutoscaler, PodMetric, Scale, admit
 from stowplan_autoscaling.hpa.batch import BatchReconciler, Due
+from stowplan_autoscaling.hpa.controller import HorizontalController
+from stowplan_autoscaling.hpa.metrics import PodMetric
 from stowplan_autoscaling.hpa.objects import (
     CrossVersionObjectReference,
+    HorizontalPodAutoscaler,
     HorizontalPodAutoscalerSpec,
     HPAScalingRules,
     MetricSpec,
     MetricTarget,
     ResourceMetricSource,
+    Scale,
 )
 from stowplan_autoscaling.hpa.pod_columns import PodColumns, SampleColumns
+from stowplan_autoscaling.hpa.validation import admit
 from stowplan_scheduler.objects import ObjectMeta, PodStatus
 from stowplan_scheduler.selectors import LabelQuery
 from support.column_metrics import ColumnMetrics

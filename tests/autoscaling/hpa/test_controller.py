@@ -6,8 +6,13 @@ import pytest
 from msgspec.structs import replace
 
 from autoscaling.hpa.builders import NOW, Story, World, behavior, cpu, hpa, policy, queue, rps, rules
-from stowplan_autoscaling.hpa import HorizontalController, Scale, ScaleError
-from stowplan_autoscaling.hpa.objects import HorizontalPodAutoscalerBehavior, HorizontalPodAutoscalerSpec
+from stowplan_autoscaling.hpa.controller import HorizontalController
+from stowplan_autoscaling.hpa.objects import (
+    HorizontalPodAutoscalerBehavior,
+    HorizontalPodAutoscalerSpec,
+    Scale,
+    ScaleError,
+)
 
 
 def test_a_rescale_is_told_in_status_conditions_and_event() -> None:

@@ -8,15 +8,17 @@ import pytest
 from msgspec.structs import replace
 
 from autoscaling.hpa.builders import NOW, SECOND, hpa
-from stowplan_autoscaling.hpa import HorizontalController, HorizontalPodAutoscaler, Scale
+from stowplan_autoscaling.hpa.controller import HorizontalController
 from stowplan_autoscaling.hpa.metric_proposal import resource_status
 from stowplan_autoscaling.hpa.objects import (
+    HorizontalPodAutoscaler,
     HorizontalPodAutoscalerBehavior,
     HPAScalingPolicy,
     HPAScalingRules,
     MetricSpec,
     MetricTarget,
     ResourceMetricSource,
+    Scale,
 )
 from stowplan_autoscaling.hpa.sync import Outcome
 

@@ -13,9 +13,10 @@ from msgspec.structs import astuple, replace
 
 from autoscaling.hpa.builders import NOW, RULES, SECOND, cpu, hpa, one_pod, pods, template
 from stowplan_autoscaling.cluster.pods import FALSE, UNKNOWN, ClusterPod
-from stowplan_autoscaling.hpa import HorizontalController, PodMetric, Scale
 from stowplan_autoscaling.hpa.batch import BatchReconciler, Due
-from stowplan_autoscaling.hpa.objects import MetricSpec, MetricTarget, ResourceMetricSource
+from stowplan_autoscaling.hpa.controller import HorizontalController
+from stowplan_autoscaling.hpa.metrics import PodMetric
+from stowplan_autoscaling.hpa.objects import MetricSpec, MetricTarget, ResourceMetricSource, Scale
 from stowplan_autoscaling.hpa.plain_totals import PlainTotals
 from stowplan_autoscaling.hpa.plan import HPAPlan, MetricPlan
 from stowplan_autoscaling.hpa.pod_columns import PodColumns, SampleColumns

@@ -11,7 +11,8 @@ from typing import Any
 
 import pytest
 
-from stowplan_autoscaling.inputs import InputError, load_cluster
+from stowplan_autoscaling.inputs import InputError
+from stowplan_autoscaling.inputs.load import load_cluster
 
 NODE = """
 apiVersion: v1

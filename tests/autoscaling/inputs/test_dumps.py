@@ -10,8 +10,9 @@ from typing import Any
 
 import pytest
 
-from stowplan_autoscaling.inputs import InputError, load_cluster
+from stowplan_autoscaling.inputs import InputError
 from stowplan_autoscaling.inputs.formats import json_reader
+from stowplan_autoscaling.inputs.load import load_cluster
 
 
 def meta(name: str, **more: Any) -> dict[str, Any]:

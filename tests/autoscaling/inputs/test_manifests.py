@@ -10,7 +10,8 @@ from textwrap import dedent
 
 import pytest
 
-from stowplan_autoscaling.inputs import ClusterInput, load_cluster
+from stowplan_autoscaling.inputs.cluster_input import ClusterInput
+from stowplan_autoscaling.inputs.load import load_cluster
 from stowplan_autoscaling.inputs.workloads import template_hash
 from stowplan_scheduler.objects import Pod, controller_of
 from stowplan_scheduler.selectors import LabelQuery

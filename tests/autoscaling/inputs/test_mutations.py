@@ -13,8 +13,9 @@ import yaml
 from hypothesis import given
 from hypothesis import strategies as st
 
-from stowplan_autoscaling.inputs import InputError, load_cluster
+from stowplan_autoscaling.inputs import InputError
 from stowplan_autoscaling.inputs.formats import json_reader
+from stowplan_autoscaling.inputs.load import load_cluster
 
 MANIFESTS = """
 apiVersion: v1

@@ -9,8 +9,10 @@ from pathlib import Path
 
 import pytest
 
-from stowplan_autoscaling.inputs import GPU_RESOURCE, MODEL_LABEL, ClusterInput, InputError, inflate, load_cluster
-from stowplan_autoscaling.inputs.openb import GPU_COUNT_ANNOTATION
+from stowplan_autoscaling.inputs import InputError
+from stowplan_autoscaling.inputs.cluster_input import ClusterInput
+from stowplan_autoscaling.inputs.load import load_cluster
+from stowplan_autoscaling.inputs.openb import GPU_COUNT_ANNOTATION, GPU_RESOURCE, MODEL_LABEL, inflate
 from stowplan_scheduler.quantity import NANOS, parse_quantity
 from support.optional import requests, required_terms
 

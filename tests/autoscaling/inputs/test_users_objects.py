@@ -6,7 +6,8 @@ import pytest
 import yaml
 
 from autoscaling.cosim.scenes import deployment, hpa, node, rollout, scene
-from stowplan_autoscaling.inputs import InputError, load_cluster
+from stowplan_autoscaling.inputs import InputError
+from stowplan_autoscaling.inputs.load import load_cluster
 from stowplan_autoscaling.loading.load import load_simulation
 from support.simulations import write
 

@@ -16,7 +16,8 @@ from stowplan_autoscaling.judge.verdicts.redundancy import weigh_risks
 from stowplan_autoscaling.judge.verdicts.statistics import Sample, Weight
 from stowplan_autoscaling.results.report import LossRisk
 from stowplan_autoscaling.runs.executors.runner import InProcess
-from stowplan_operator.resources import compile_profile, read_profile
+from stowplan_operator.resources.compile import compile_profile
+from stowplan_operator.resources.reading import read_profile
 from support.simulations import write
 
 ZONE = "topology.kubernetes.io/zone"

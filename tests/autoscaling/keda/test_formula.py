@@ -4,8 +4,10 @@ import pytest
 
 from stowplan_autoscaling.hpa.metrics import MetricsError
 from stowplan_autoscaling.inputs.errors import FieldError
-from stowplan_autoscaling.keda import Keda, TriggerReading, decode_scaled_object
+from stowplan_autoscaling.keda.fallback import TriggerReading
 from stowplan_autoscaling.keda.formula import parse_formula
+from stowplan_autoscaling.keda.operator import Keda
+from stowplan_autoscaling.keda.validation import decode_scaled_object
 from stowplan_autoscaling.kernel import SECOND
 from stowplan_scheduler.objects import LabelSelector
 

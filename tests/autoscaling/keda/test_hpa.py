@@ -16,7 +16,9 @@ from stowplan_autoscaling.hpa.objects import (
     MetricTarget,
     ResourceMetricSource,
 )
-from stowplan_autoscaling.keda import decode_scaled_object, hpa_of, triggers_of
+from stowplan_autoscaling.keda.hpa import hpa_of
+from stowplan_autoscaling.keda.triggers import triggers_of
+from stowplan_autoscaling.keda.validation import decode_scaled_object
 from stowplan_scheduler.objects import LabelSelector
 
 CPU = {"type": "cpu", "metricType": "Utilization", "metadata": {"value": "60"}}

@@ -9,7 +9,11 @@ import pytest
 from stowplan_autoscaling.hpa.metrics import MetricsError
 from stowplan_autoscaling.hpa.objects import ScaleError
 from stowplan_autoscaling.inputs.errors import FieldError
-from stowplan_autoscaling.keda import Event, ExternalTrigger, Keda, ScaledObject, TriggerReading, decode_scaled_object
+from stowplan_autoscaling.keda.fallback import TriggerReading
+from stowplan_autoscaling.keda.objects import Event, ScaledObject
+from stowplan_autoscaling.keda.operator import Keda
+from stowplan_autoscaling.keda.triggers import ExternalTrigger
+from stowplan_autoscaling.keda.validation import decode_scaled_object
 from stowplan_autoscaling.kernel import MILLISECOND, SECOND
 from stowplan_scheduler.objects import LabelSelector
 

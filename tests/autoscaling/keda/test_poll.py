@@ -8,20 +8,18 @@ import pytest
 from hypothesis import given
 from hypothesis import strategies as st
 
-from stowplan_autoscaling.keda import (
-    Decision,
+from stowplan_autoscaling.keda.fallback import TriggerReading
+from stowplan_autoscaling.keda.objects import (
     Event,
     Fallback,
-    PollState,
     ScaledObject,
     ScaledObjectSpec,
     ScaledObjectStatus,
     ScaleTarget,
     ScaleTrigger,
-    TriggerReading,
-    check_scaled_object,
-    poll,
 )
+from stowplan_autoscaling.keda.poll import Decision, PollState, poll
+from stowplan_autoscaling.keda.validation import check_scaled_object
 from stowplan_autoscaling.kernel import SECOND
 from stowplan_scheduler.objects import ObjectMeta
 

@@ -5,8 +5,9 @@ from __future__ import annotations
 import pytest
 
 from stowplan_autoscaling.inputs.errors import FieldError
-from stowplan_autoscaling.keda import ScaleTrigger, TriggerReading
+from stowplan_autoscaling.keda.fallback import TriggerReading
 from stowplan_autoscaling.keda.jobs import decode_scaled_job, jobs_to_create
+from stowplan_autoscaling.keda.objects import ScaleTrigger
 from stowplan_autoscaling.keda.queues import Queue, read_queue
 from stowplan_autoscaling.keda.triggers import read_triggers
 from stowplan_scheduler.timestamps import parse_time

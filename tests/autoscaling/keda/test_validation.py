@@ -7,7 +7,8 @@ from typing import Any
 import pytest
 
 from stowplan_autoscaling.inputs.errors import FieldError
-from stowplan_autoscaling.keda import ExternalTrigger, ResourceTrigger, decode_scaled_object, triggers_of
+from stowplan_autoscaling.keda.triggers import ExternalTrigger, ResourceTrigger, triggers_of
+from stowplan_autoscaling.keda.validation import decode_scaled_object
 
 KAFKA = {"type": "kafka", "metadata": {"consumerGroup": "g", "topic": "orders.v1", "lagThreshold": "50"}}
 CPU = {"type": "cpu", "metricType": "Utilization", "metadata": {"value": "60"}}

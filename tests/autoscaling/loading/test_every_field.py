@@ -9,7 +9,7 @@ import yaml
 from kubernetes import client
 from pydantic import ValidationError
 
-from stowplan_autoscaling.cluster.kubelet import probe_of
+from stowplan_autoscaling.cluster.kubelet.application import probe_of
 from stowplan_autoscaling.hpa.objects import HorizontalPodAutoscaler
 from stowplan_autoscaling.inputs import decode
 from stowplan_autoscaling.loading.readers import is_kept

@@ -10,17 +10,10 @@ import pytest
 from stowplan_autoscaling.hpa.metrics import DEFAULT_WINDOW, MetricsError, PodMetric
 from stowplan_autoscaling.hpa.objects import CrossVersionObjectReference
 from stowplan_autoscaling.kernel import MINUTE, SECOND
-from stowplan_autoscaling.metrics import (
-    AdapterConfig,
-    Exposed,
-    Outage,
-    PodIndex,
-    Prometheus,
-    PrometheusAdapter,
-    PrometheusConfig,
-    Rule,
-)
-from stowplan_autoscaling.metrics.adapter import milli
+from stowplan_autoscaling.metrics.adapter import AdapterConfig, PrometheusAdapter, Rule, milli
+from stowplan_autoscaling.metrics.faults import Outage
+from stowplan_autoscaling.metrics.pod_index import PodIndex
+from stowplan_autoscaling.metrics.prometheus import Exposed, Prometheus, PrometheusConfig
 from stowplan_autoscaling.streams import Streams
 from stowplan_scheduler.objects import LabelSelector
 from stowplan_scheduler.selectors import LabelQuery

@@ -7,7 +7,7 @@ import pytest
 from stowplan_autoscaling.hpa.metrics import MetricsClient, MetricsError
 from stowplan_autoscaling.hpa.objects import CrossVersionObjectReference
 from stowplan_autoscaling.kernel import SECOND
-from stowplan_autoscaling.metrics import ComputedExternal, MetricsApis
+from stowplan_autoscaling.metrics.apis import ComputedExternal, MetricsApis
 from stowplan_scheduler.selectors import EVERYTHING
 
 

@@ -7,8 +7,7 @@ from hypothesis import given
 from hypothesis import strategies as st
 
 from stowplan_autoscaling.kernel import MILLISECOND, SECOND
-from stowplan_autoscaling.metrics import Housekeeping
-from stowplan_autoscaling.metrics.housekeeping import NEVER, Rhythm
+from stowplan_autoscaling.metrics.housekeeping import NEVER, Housekeeping, Rhythm
 from stowplan_autoscaling.streams import uniforms
 
 ROW = np.zeros(1, np.int64)

@@ -12,16 +12,11 @@ from msgspec.structs import replace
 from stowplan_autoscaling.cluster.pods import ClusterPod
 from stowplan_autoscaling.hpa.metrics import MetricsError, PodMetric
 from stowplan_autoscaling.kernel import MILLISECOND, SECOND
-from stowplan_autoscaling.metrics import (
-    EachPod,
-    Housekeeping,
-    MetricsServer,
-    MetricsServerConfig,
-    Outage,
-    PodIndex,
-    ScrapeFaults,
-)
-from stowplan_autoscaling.metrics.usage import SharesByRequest, shares_by_request
+from stowplan_autoscaling.metrics.faults import Outage, ScrapeFaults
+from stowplan_autoscaling.metrics.housekeeping import Housekeeping
+from stowplan_autoscaling.metrics.metrics_server import MetricsServer, MetricsServerConfig
+from stowplan_autoscaling.metrics.pod_index import PodIndex
+from stowplan_autoscaling.metrics.usage import EachPod, SharesByRequest, shares_by_request
 from stowplan_autoscaling.streams import Streams, uniforms
 from stowplan_scheduler.objects import Container, ObjectMeta, PodSpec, ResourceRequirements
 from stowplan_scheduler.selectors import EVERYTHING, LabelQuery

@@ -5,7 +5,7 @@ from __future__ import annotations
 from hypothesis import given
 from hypothesis import strategies as st
 
-from stowplan_autoscaling.metrics import PodIndex
+from stowplan_autoscaling.metrics.pod_index import PodIndex
 from stowplan_scheduler.objects import Pod
 from stowplan_scheduler.selectors import EVERYTHING, NOTHING, LabelQuery
 from support.builders import pod, selector

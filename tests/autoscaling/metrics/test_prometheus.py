@@ -7,7 +7,8 @@ from collections.abc import Iterable
 import pytest
 
 from stowplan_autoscaling.kernel import MINUTE, SECOND
-from stowplan_autoscaling.metrics import Exposed, Prometheus, PrometheusConfig, ScrapeFaults
+from stowplan_autoscaling.metrics.faults import ScrapeFaults
+from stowplan_autoscaling.metrics.prometheus import Exposed, Prometheus, PrometheusConfig
 from stowplan_autoscaling.streams import Streams
 
 WEB = {"namespace": "default", "pod": "web-1"}

@@ -8,7 +8,7 @@ from hypothesis import given
 from hypothesis import strategies as st
 
 from stowplan_autoscaling.kernel import MINUTE, SECOND
-from stowplan_autoscaling.metrics import UsageHistory
+from stowplan_autoscaling.metrics.usage_history import UsageHistory
 
 
 class Noted:

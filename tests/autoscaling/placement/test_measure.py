@@ -7,23 +7,13 @@ from collections.abc import Sequence
 import msgspec
 import pytest
 
-from stowplan_autoscaling.inputs import ClusterInput
-from stowplan_autoscaling.placement import (
-    Amount,
-    Balance,
-    ConfigurationReport,
-    Placement,
-    Report,
-    ResourceReport,
-    amount,
-    belongs_to_node,
-    cluster_report,
-    find_pod,
-    full_thresholds,
-    highlights,
-    measure,
-    parse_shape,
-)
+from stowplan_autoscaling.inputs.cluster_input import ClusterInput
+from stowplan_autoscaling.placement import Placement
+from stowplan_autoscaling.placement.highlights import highlights
+from stowplan_autoscaling.placement.measure import amount, cluster_report, full_thresholds, measure
+from stowplan_autoscaling.placement.order import belongs_to_node, find_pod
+from stowplan_autoscaling.placement.report import Amount, Balance, ConfigurationReport, Report, ResourceReport
+from stowplan_autoscaling.placement.shape import parse_shape
 from stowplan_scheduler.config import load_configuration
 from support.builders import NodeBuilder, PodBuilder, node, pod
 

@@ -8,8 +8,11 @@ import msgspec
 import numpy as np
 import pytest
 
-from stowplan_autoscaling.inputs import ClusterInput
-from stowplan_autoscaling.placement import Outcome, Placement, PlacementOptions, PodNotFoundError, measure
+from stowplan_autoscaling.inputs.cluster_input import ClusterInput
+from stowplan_autoscaling.placement import Placement
+from stowplan_autoscaling.placement.measure import measure
+from stowplan_autoscaling.placement.outcome import Outcome
+from stowplan_autoscaling.placement.run import PlacementOptions, PodNotFoundError
 from stowplan_scheduler.cache.node_view import NodeView
 from stowplan_scheduler.config import KubeSchedulerConfiguration, load_configuration
 from stowplan_scheduler.framework.handle import PluginFactory

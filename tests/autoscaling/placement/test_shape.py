@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import pytest
 
-from stowplan_autoscaling.placement import ShapeError, parse_shape
+from stowplan_autoscaling.placement.shape import ShapeError, parse_shape
 
 
 def test_amounts_are_in_the_schedulers_units() -> None:

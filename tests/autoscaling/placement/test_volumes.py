@@ -6,8 +6,10 @@ import json
 
 import pytest
 
-from stowplan_autoscaling.inputs import InputError, load_cluster
-from stowplan_autoscaling.placement import Placement, PlacementOptions
+from stowplan_autoscaling.inputs import InputError
+from stowplan_autoscaling.inputs.load import load_cluster
+from stowplan_autoscaling.placement import Placement
+from stowplan_autoscaling.placement.run import PlacementOptions
 from stowplan_scheduler.config import load_configuration
 from support.storage import DRIVER, HOSTNAME, ZONE, claim, claim_spec, csi_node, storage_class, uses, volume
 

@@ -11,7 +11,7 @@ from typing import Any
 import pytest
 
 from stowplan_autoscaling.inputs import InputError
-from stowplan_autoscaling.prices import CatalogOffer, read_catalog
+from stowplan_autoscaling.prices.catalog import CatalogOffer, read_catalog
 
 
 def entry(**fields: Any) -> dict[str, Any]:

@@ -10,8 +10,9 @@ from hypothesis import given
 from hypothesis import strategies as st
 
 from stowplan_autoscaling.inputs import InputError
-from stowplan_autoscaling.prices import HOURS_PER_MONTH, Commitment, NodeTime, Offering, PriceBook, read_price_book
-from stowplan_autoscaling.prices.book import CURRENCY_RULE
+from stowplan_autoscaling.inputs.formats.amounts import HOURS_PER_MONTH
+from stowplan_autoscaling.prices.book import CURRENCY_RULE, Commitment, NodeTime, Offering, PriceBook
+from stowplan_autoscaling.prices.reader import read_price_book
 
 M, C = Offering("m", "", "on-demand"), Offering("c", "", "on-demand")
 M_SPOT = Offering("m", "", "spot")

@@ -15,7 +15,10 @@ from stowplan_autoscaling.cosim import wiring
 from stowplan_autoscaling.cosim.arrivals import task_of
 from stowplan_autoscaling.demand.ceilings import ApiQuota, Connections, Partitions
 from stowplan_autoscaling.hpa.controller import HPAFlags
-from stowplan_autoscaling.metrics import AdapterConfig, MetricsServerConfig, Outage, PrometheusConfig
+from stowplan_autoscaling.metrics.adapter import AdapterConfig
+from stowplan_autoscaling.metrics.faults import Outage
+from stowplan_autoscaling.metrics.metrics_server import MetricsServerConfig
+from stowplan_autoscaling.metrics.prometheus import PrometheusConfig
 from stowplan_autoscaling.resources import LoadedSimulation, load_simulation
 from support.simulations import small, write
 

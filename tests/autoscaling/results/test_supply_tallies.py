@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import pytest
 
-from stowplan_autoscaling.prices import Commitment, Offering, PriceBook
+from stowplan_autoscaling.prices.book import Commitment, Offering, PriceBook
 from stowplan_autoscaling.results import NodeRecord, PoolSample
 from stowplan_autoscaling.results.supply_tallies import CostTally, Paid, PoolTally
 from support.optional import some

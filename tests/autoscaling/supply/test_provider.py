@@ -9,7 +9,7 @@ import pytest
 from stowplan_autoscaling.cluster.api_server import ApiServer
 from stowplan_autoscaling.cluster.controllers.node_lifecycle.conditions import as_unknown
 from stowplan_autoscaling.cluster.feed import ChangeFeed
-from stowplan_autoscaling.cluster.kubelet import Kubelets
+from stowplan_autoscaling.cluster.kubelet.kubelets import Kubelets
 from stowplan_autoscaling.cluster.node_faults import NodeFaults
 from stowplan_autoscaling.kernel import MINUTE, SECOND, Kernel
 from stowplan_autoscaling.spec.node_pools import NodePool, ProviderSpec

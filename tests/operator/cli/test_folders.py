@@ -6,7 +6,7 @@ import yaml
 
 from autoscaling.cosim.scenes import play
 from autoscaling.pools.objects import dumped, node_pool
-from stowplan_autoscaling.inputs import load_cluster
+from stowplan_autoscaling.inputs.load import load_cluster
 from stowplan_autoscaling.loading.load import load_simulation
 from stowplan_autoscaling.results import PodRecord
 from stowplan_operator.planning import Inputs, Proposal, prepared

@@ -15,7 +15,8 @@ import yaml
 from click.testing import CliRunner, Result
 
 from stowplan_operator.cli import cli
-from stowplan_operator.resources import profile_hash, read_profile
+from stowplan_operator.resources.compile import profile_hash
+from stowplan_operator.resources.reading import read_profile
 from support.processes import environment
 from support.profiles import profile, profile_object
 

@@ -10,7 +10,8 @@ import yaml
 from click.testing import CliRunner
 
 from autoscaling.cosim.scenes import deployment, node, scene, visits
-from stowplan_autoscaling.inputs import InputError, load_cluster
+from stowplan_autoscaling.inputs import InputError
+from stowplan_autoscaling.inputs.load import load_cluster
 from stowplan_autoscaling.resources import load_simulation
 from stowplan_operator.cli import cli
 from stowplan_operator.planning.proposal.change import Proposal, ProposedChange

@@ -10,8 +10,8 @@ from stowplan_operator.handlers.names import NODE_POOL
 from stowplan_operator.handlers.node_pools.status import pool_status
 from stowplan_operator.handlers.observed import Health, observed
 from stowplan_operator.pools.report import Figures, PoolError, PoolReport
-from stowplan_operator.resources import SchedulerProfileStatus
 from stowplan_operator.resources.node_pool import NodePoolStatus
+from stowplan_operator.resources.profile_status import SchedulerProfileStatus
 from support.situations import BAD, PACK, START, Cluster, profile
 from support.status_schema import check_status
 

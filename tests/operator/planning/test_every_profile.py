@@ -9,7 +9,7 @@ import yaml
 
 from stowplan_operator.simulations import running
 from stowplan_operator.simulations.messages import Request, RunError, Trial
-from stowplan_scheduler.plugins.registry import ENTRY_POINT_GROUP
+from stowplan_scheduler.config.missing_plugins import ENTRY_POINT_GROUP
 from support.commands import invoke
 from support.drill_clusters import Cluster
 from support.placebo_trial import write_inputs

@@ -9,13 +9,9 @@ import yaml
 
 from integration.crd_cases import CASES, PROFILE, Case, manifest
 from stowplan_operator.net import UrlRules, parse_network
-from stowplan_operator.resources import (
-    ProfileError,
-    compile_group,
-    compile_profile,
-    profile_hash,
-    read_profile,
-)
+from stowplan_operator.resources.compile import compile_group, compile_profile, profile_hash
+from stowplan_operator.resources.problems import ProfileError
+from stowplan_operator.resources.reading import read_profile
 from stowplan_operator.resources.spec_checks import spec_problems
 from stowplan_operator.resources.url_checks import urls_in
 from stowplan_scheduler.cache.node_view import NodeView

@@ -6,8 +6,8 @@ from typing import Any
 
 import pytest
 
-from stowplan_operator.resources import ProfileError
 from stowplan_operator.resources.convert import to_configuration
+from stowplan_operator.resources.problems import ProfileError
 from support.profiles import profile
 
 EXTENDER: dict[str, Any] = {"urlPrefix": "https://extender.example.com/", "filterVerb": "filter"}

@@ -8,8 +8,9 @@ from typing import Any
 import pytest
 from hypothesis import example, given, settings
 
-from stowplan_operator.resources import compile_profile, read_profile
+from stowplan_operator.resources.compile import compile_profile
 from stowplan_operator.resources.examination import UNNAMED, examine
+from stowplan_operator.resources.reading import read_profile
 from stowplan_scheduler.config import RawArgs
 from stowplan_scheduler.framework.interface import ScorePlugin
 from support.profile_strategies import VALUES, Path, related, spoilt

@@ -9,9 +9,11 @@ import pytest
 import yaml
 
 from stowplan_autoscaling.loading.load import load_simulation
-from stowplan_operator.resources import SchedulerProfile, compile_profile, profile_hash, read_profile
+from stowplan_operator.resources.compile import compile_profile, profile_hash
 from stowplan_operator.resources.differences import Effective, differences, of_configuration, of_profile
 from stowplan_operator.resources.node_pool import NodePool, as_simulated
+from stowplan_operator.resources.reading import read_profile
+from stowplan_operator.resources.scheduler_profile import SchedulerProfile
 
 PRESETS = ("spread", "pack", "pack-gpu")
 PLUGINS = "plugins.score"

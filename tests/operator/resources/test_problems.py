@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from stowplan_operator.resources import ProfileProblem, summary
+from stowplan_operator.resources.problems import ProfileProblem, summary
 
 FEW = [ProfileProblem("spec.a", "is wrong"), ProfileProblem("", "all of it is wrong")]
 

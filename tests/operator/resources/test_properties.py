@@ -9,18 +9,13 @@ import pytest
 from hypothesis import assume, example, given, settings
 from hypothesis import strategies as st
 
-from stowplan_operator.resources import (
-    ProfileError,
-    SchedulerProfile,
-    check_together,
-    compile_group,
-    compile_profile,
-    profile_hash,
-    read_profile,
-    summary,
-)
+from stowplan_operator.resources.compile import compile_group, compile_profile, profile_hash
 from stowplan_operator.resources.convert import Naming, to_configuration, to_profiles
 from stowplan_operator.resources.differences import differences, of_configuration, of_profile
+from stowplan_operator.resources.problems import ProfileError, summary
+from stowplan_operator.resources.reading import read_profile
+from stowplan_operator.resources.scheduler_profile import SchedulerProfile
+from stowplan_operator.resources.together import check_together
 from stowplan_scheduler.config import ConfigurationError, effective_profiles, load_configuration
 from support.profile_strategies import FULL, PATHS, VALUES, Path, configurations, related, specs, spoilt
 from support.profiles import problems_of, profile_object

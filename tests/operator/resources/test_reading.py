@@ -6,8 +6,8 @@ from typing import Any
 
 import pytest
 
-from stowplan_operator.resources import ProfileError, read_profile
-from stowplan_operator.resources.reading import MAX_DEPTH
+from stowplan_operator.resources.problems import ProfileError
+from stowplan_operator.resources.reading import MAX_DEPTH, read_profile
 from support.profiles import profile, profile_object
 
 

@@ -6,7 +6,8 @@ from typing import Any
 
 import pytest
 
-from stowplan_operator.resources import SchedulerProfile, check_together
+from stowplan_operator.resources.scheduler_profile import SchedulerProfile
+from stowplan_operator.resources.together import check_together
 from support.profiles import profile
 
 OLD, NEW, NEWEST = "2026-03-02T08:00:00Z", "2026-03-02T08:00:01Z", "2026-03-02T09:00:00Z"

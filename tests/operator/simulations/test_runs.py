@@ -12,7 +12,7 @@ import msgspec
 import pytest
 import yaml
 
-from stowplan_autoscaling import experiment
+from stowplan_autoscaling.experiment import comparing
 from stowplan_autoscaling.inputs.errors import InputError
 from stowplan_autoscaling.loading.load import load_simulation
 from stowplan_autoscaling.results.backtest import Backtest, BacktestFigure
@@ -285,14 +285,14 @@ def test_the_directories_of_a_killed_operator_are_removed_and_those_of_a_running
 )
 def test_a_failing_gate_adds_seeds_while_undecided(run, scenario, monkeypatch, proposed, decided_at, seeds, verdict):
     """The runs are real; only the number of seeds that the judge asks for is set here."""
-    compare, counts = experiment.compare, []
+    compare, counts = comparing.compare, []
 
     def undecided(plan, *arguments, **options):
         report = compare(plan, *arguments, **options)
         counts.append(len(report.seeds))
         return msgspec.structs.replace(report, needs_more_seeds=len(plan.seeds) < decided_at)
 
-    monkeypatch.setattr(experiment, "compare", undecided)
+    monkeypatch.setattr(comparing, "compare", undecided)
     monkeypatch.setattr("stowplan_autoscaling.judge.plan.MOST_SEEDS", 3)
     assert run({**scenario, "seeds": 1}, PACK, proposed).verdict == verdict
     assert counts == list(range(1, seeds + 1))

@@ -7,8 +7,9 @@ import pytest
 from msgspec.structs import replace
 
 from stowplan_operator.handlers.profiles.shadow_status import shadow_figures, shadow_summary
-from stowplan_operator.resources import compile_profile, read_profile
+from stowplan_operator.resources.compile import compile_profile
 from stowplan_operator.resources.profile_files import scheduler_profiles_in
+from stowplan_operator.resources.reading import read_profile
 from stowplan_operator.worker.requests import BindPod
 from stowplan_operator.worker.settings import MachineSettings, Mode
 from stowplan_scheduler.config import load_configuration

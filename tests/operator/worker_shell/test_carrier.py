@@ -10,7 +10,7 @@ from typing import Any
 import pytest
 
 from stowplan_operator.api.call import Call, Reply
-from stowplan_operator.api.events import EventRecord
+from stowplan_operator.api.event_series import EventRecord
 from stowplan_operator.worker.carrier import Carrier
 from stowplan_operator.worker.metrics import WorkerMetrics
 from stowplan_operator.worker.requests import (

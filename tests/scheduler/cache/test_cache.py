@@ -7,7 +7,8 @@ from collections.abc import Callable
 import pytest
 
 from scheduler.cache.builders import node, pod, spec
-from stowplan_scheduler.cache.cache import Cache, CacheCorruptedError, CacheError
+from stowplan_scheduler.cache.cache import Cache
+from stowplan_scheduler.cache.errors import CacheCorruptedError, CacheError
 
 
 def uids(cache: Cache, name: str) -> list[str]:

@@ -5,20 +5,17 @@ from __future__ import annotations
 from collections.abc import Callable
 from typing import Any
 
-from stowplan_scheduler.config import (
+from stowplan_scheduler.config import NodeAffinityArgs, PodTopologySpreadArgs, effective_profiles, load_configuration
+from stowplan_scheduler.config.plugin_args import (
     DefaultPreemptionArgs,
     DynamicResourcesArgs,
     InterPodAffinityArgs,
-    NodeAffinityArgs,
     NodeResourcesBalancedAllocationArgs,
     NodeResourcesFitArgs,
-    PodTopologySpreadArgs,
     ResourceSpec,
     ScoringStrategy,
     UtilizationShapePoint,
     VolumeBindingArgs,
-    effective_profiles,
-    load_configuration,
 )
 
 Build = Callable[..., Any]

@@ -7,14 +7,9 @@ from typing import Any
 
 import pytest
 
-from stowplan_scheduler.config import (
-    DEFAULT_PLUGINS,
-    EffectiveProfile,
-    NodeResourcesFitArgs,
-    PluginTraits,
-    effective_profiles,
-    load_configuration,
-)
+from stowplan_scheduler.config import EffectiveProfile, PluginTraits, effective_profiles, load_configuration
+from stowplan_scheduler.config.merge import DEFAULT_PLUGINS
+from stowplan_scheduler.config.plugin_args import NodeResourcesFitArgs
 
 Build = Callable[..., Any]
 

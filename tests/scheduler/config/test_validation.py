@@ -7,7 +7,8 @@ from typing import Any
 
 import pytest
 
-from stowplan_scheduler.config import ConfigurationError, configuration_error_text, load_configuration
+from stowplan_scheduler.config import ConfigurationError, load_configuration
+from stowplan_scheduler.config.errors import configuration_error_text
 
 Build = Callable[..., Any]
 

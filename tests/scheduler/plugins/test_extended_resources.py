@@ -14,14 +14,8 @@ from stowplan_scheduler.extended_resources import ServedResources
 from stowplan_scheduler.framework.cluster_event import Action, ClusterEvent, Resource
 from stowplan_scheduler.framework.status import Code
 from stowplan_scheduler.kinds import ApiObject
-from stowplan_scheduler.objects import (
-    DeviceClass,
-    DeviceClassSpec,
-    ObjectMeta,
-    Pod,
-    ResourceSlice,
-    ResourceSliceSpec,
-)
+from stowplan_scheduler.objects import DeviceClass, ObjectMeta, Pod, ResourceSlice
+from stowplan_scheduler.objects.devices import DeviceClassSpec, ResourceSliceSpec
 from stowplan_scheduler.plugins.dynamic_resources.plugin import DynamicResources
 from stowplan_scheduler.plugins.node_resources.fit import NodeResourcesFit
 from stowplan_scheduler.scheduler import Scheduler

@@ -7,7 +7,8 @@ import pytest
 from stowplan_scheduler.framework.cluster import Stores
 from stowplan_scheduler.framework.cluster_event import Action, EventRegistration, Hint
 from stowplan_scheduler.framework.cluster_event import Resource as EventResource
-from stowplan_scheduler.objects import DeviceClass, DeviceClassSpec, ObjectMeta
+from stowplan_scheduler.objects import DeviceClass, ObjectMeta
+from stowplan_scheduler.objects.devices import DeviceClassSpec
 from stowplan_scheduler.plugins.node_resources.hints import events
 from support.builders import NodeBuilder, PodBuilder, node, pod
 from support.tables import ask, info_of

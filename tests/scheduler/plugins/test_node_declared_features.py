@@ -7,7 +7,8 @@ from msgspec.structs import replace
 
 from stowplan_scheduler.framework.cluster_event import Action, Hint
 from stowplan_scheduler.framework.status import Code
-from stowplan_scheduler.objects import Container, Pod, RestartRule, VolumeMount
+from stowplan_scheduler.objects import Container, Pod
+from stowplan_scheduler.objects.pod import RestartRule, VolumeMount
 from stowplan_scheduler.plugins.node_declared_features import (
     RESTART_ALL_CONTAINERS,
     USER_NAMESPACES_HOST_NETWORK,

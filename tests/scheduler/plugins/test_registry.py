@@ -7,18 +7,14 @@ from types import SimpleNamespace
 
 import pytest
 
-from stowplan_scheduler.config import DEFAULT_PLUGINS, REGISTRY
+from stowplan_scheduler.config import REGISTRY
+from stowplan_scheduler.config.merge import DEFAULT_PLUGINS
 from stowplan_scheduler.config.plugin_args import ARGS_TYPES, default_args
 from stowplan_scheduler.framework.cluster import Stores
+from stowplan_scheduler.framework.handle import PluginHandle
 from stowplan_scheduler.framework.interface import FilterPlugin, PermitPlugin, ScorePlugin
 from stowplan_scheduler.plugins import registry
-from stowplan_scheduler.plugins.registry import (
-    IN_TREE,
-    PluginHandle,
-    PluginLoadError,
-    extension_points,
-    load_third_party,
-)
+from stowplan_scheduler.plugins.registry import IN_TREE, PluginLoadError, extension_points, load_third_party
 
 # Plugins that other files of the tests look at as a whole: they need counters and a queue around them.
 ELSEWHERE = {"NodeResourcesFit", "PodTopologySpread", "InterPodAffinity", "DefaultPreemption"}

@@ -7,13 +7,8 @@ from msgspec.structs import replace
 
 from stowplan_scheduler.framework.cycle_state import CycleState
 from stowplan_scheduler.framework.interface import FilterPlugin
-from stowplan_scheduler.objects import (
-    ImageVolumeSource,
-    OpaqueSource,
-    PersistentVolumeClaimVolumeSource,
-    Pod,
-    Volume,
-)
+from stowplan_scheduler.objects import PersistentVolumeClaimVolumeSource, Pod, Volume
+from stowplan_scheduler.objects.pod import ImageVolumeSource, OpaqueSource
 from stowplan_scheduler.plugins.dynamic_resources.plugin import DynamicResources
 from stowplan_scheduler.plugins.volumes.binding import VolumeBinding
 from stowplan_scheduler.plugins.volumes.limits import NodeVolumeLimits

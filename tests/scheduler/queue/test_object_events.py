@@ -19,7 +19,6 @@ from stowplan_scheduler.objects import (
     Pod,
     PodCondition,
     PodResourceClaimStatus,
-    PodSchedulingGate,
     PodSpec,
     PodStatus,
     ResourceMap,
@@ -27,6 +26,7 @@ from stowplan_scheduler.objects import (
     Taint,
     Toleration,
 )
+from stowplan_scheduler.objects.pod import PodSchedulingGate
 from stowplan_scheduler.queue import node_update_events, pod_update_events
 
 

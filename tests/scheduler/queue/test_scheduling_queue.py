@@ -25,14 +25,8 @@ from stowplan_scheduler.framework.cluster_event import (
 )
 from stowplan_scheduler.framework.pod_info import PodInfo
 from stowplan_scheduler.framework.status import Status, unresolvable
-from stowplan_scheduler.queue import (
-    AlreadyQueuedError,
-    HintMap,
-    Place,
-    QueuedPodInfo,
-    QueueInvariantError,
-    SchedulingQueue,
-)
+from stowplan_scheduler.queue import AlreadyQueuedError, HintMap, Place, QueuedPodInfo, SchedulingQueue
+from stowplan_scheduler.queue.places import QueueInvariantError
 
 
 class TestAdd:

@@ -9,7 +9,7 @@ from stowplan_autoscaling.cosim.autoscalers.node_autoscaler_settings import auto
 from stowplan_autoscaling.loading.pools.failing_pools import is_autoscaler_stopped
 from stowplan_autoscaling.loading.pools.karpenter_flags import karpenter_image
 from stowplan_autoscaling.loading.schedulers.assigning import profile_names, scheduler_name
-from stowplan_autoscaling.results import SupplyRecord
+from stowplan_autoscaling.results.records import SupplyRecord
 from stowplan_autoscaling.supply.own_pools.profiles import NOT_BINDING, ProfileRules, Profiles
 from stowplan_autoscaling.supply.refusals import Refusal
 

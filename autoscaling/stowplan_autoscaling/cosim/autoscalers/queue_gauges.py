@@ -7,13 +7,13 @@ from typing import TYPE_CHECKING, Final
 
 import numpy as np
 
-from stowplan_autoscaling.keda import ExternalTrigger, TriggerReading
+from stowplan_autoscaling.keda.fallback import TriggerReading
 from stowplan_autoscaling.keda.queues import Queue, read_queue
-from stowplan_autoscaling.keda.triggers import KAFKA
+from stowplan_autoscaling.keda.triggers import KAFKA, ExternalTrigger
 from stowplan_autoscaling.kernel import SECOND
 
 if TYPE_CHECKING:
-    from stowplan_autoscaling.demand import WorkQueue
+    from stowplan_autoscaling.demand.worker import WorkQueue
     from stowplan_autoscaling.spec.demand import QueueMetric
 
 _MODELLED: Final = (*KAFKA, "rabbitmq", "aws-sqs-queue", "azure-queue")

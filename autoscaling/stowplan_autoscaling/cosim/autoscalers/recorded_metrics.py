@@ -5,9 +5,10 @@ from __future__ import annotations
 from collections.abc import Mapping
 from typing import TYPE_CHECKING, Final
 
-from stowplan_autoscaling.demand import WorkQueue
+from stowplan_autoscaling.demand.worker import WorkQueue
 from stowplan_autoscaling.hpa.metrics import MetricsError, PodMetric
-from stowplan_autoscaling.keda import ExternalTrigger, TriggerReading
+from stowplan_autoscaling.keda.fallback import TriggerReading
+from stowplan_autoscaling.keda.triggers import ExternalTrigger
 from stowplan_autoscaling.kernel import MINUTE
 from stowplan_autoscaling.loading.workloads.autoscalers import autoscaler_of, partitions_of
 
@@ -18,7 +19,7 @@ if TYPE_CHECKING:
     from stowplan_autoscaling.cosim.observers.pods import PodBook
     from stowplan_autoscaling.cosim.world import World
     from stowplan_autoscaling.hpa.objects import CrossVersionObjectReference
-    from stowplan_autoscaling.metrics import PodIndex
+    from stowplan_autoscaling.metrics.pod_index import PodIndex
     from stowplan_scheduler.objects import LabelSelector
     from stowplan_scheduler.selectors import LabelQuery
 

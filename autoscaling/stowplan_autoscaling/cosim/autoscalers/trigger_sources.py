@@ -4,10 +4,11 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING
 
-from stowplan_autoscaling.demand import WorkQueue
+from stowplan_autoscaling.demand.worker import WorkQueue
 from stowplan_autoscaling.hpa.metrics import MetricsError
-from stowplan_autoscaling.keda import ExternalTrigger, TriggerReading
+from stowplan_autoscaling.keda.fallback import TriggerReading
 from stowplan_autoscaling.keda.queues import ignores_null, read_queue
+from stowplan_autoscaling.keda.triggers import ExternalTrigger
 from stowplan_autoscaling.loading.workloads.autoscalers import partitions_of
 
 from .queue_gauges import queue_state

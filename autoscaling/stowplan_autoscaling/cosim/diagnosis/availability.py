@@ -30,7 +30,7 @@ from .obstacles import owner_name
 from .redundancy import Redundancy
 
 if TYPE_CHECKING:
-    from stowplan_autoscaling.cluster.kubelet import Kubelets
+    from stowplan_autoscaling.cluster.kubelet.kubelets import Kubelets
     from stowplan_autoscaling.cluster.node_faults import NodeFaults
     from stowplan_autoscaling.cosim.observers.pods import PodBook
     from stowplan_autoscaling.cosim.world import World

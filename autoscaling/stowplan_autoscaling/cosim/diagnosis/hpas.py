@@ -10,7 +10,8 @@ from statistics import fmean, median
 from typing import TYPE_CHECKING, Final
 
 from stowplan_autoscaling.contention.containers import running_containers
-from stowplan_autoscaling.demand import Service, WorkQueue
+from stowplan_autoscaling.demand.service import Service
+from stowplan_autoscaling.demand.worker import WorkQueue
 from stowplan_autoscaling.hpa.metrics import MetricsError
 from stowplan_autoscaling.results.findings import finding
 from stowplan_autoscaling.results.findings.causes.room import quantity
@@ -35,8 +36,8 @@ if TYPE_CHECKING:
     from stowplan_autoscaling.cosim.assembly import Assembly
     from stowplan_autoscaling.cosim.load.workload_load import Model
     from stowplan_autoscaling.hpa.stored import HorizontalPodAutoscaler
-    from stowplan_autoscaling.results import AutoscalerSample
     from stowplan_autoscaling.results.findings.causes.constraint import Evidence
+    from stowplan_autoscaling.results.records import AutoscalerSample
     from stowplan_scheduler.objects import Pod
 
     from .replica_rules import ReplicaRules

@@ -6,7 +6,6 @@ from typing import TYPE_CHECKING, Final, NamedTuple
 
 import numpy as np
 
-from stowplan_autoscaling.contention import UNLIMITED, cpu_quota
 from stowplan_autoscaling.contention.containers import (
     Portion,
     first_limit,
@@ -14,6 +13,8 @@ from stowplan_autoscaling.contention.containers import (
     portions,
     running_containers,
 )
+from stowplan_autoscaling.contention.cpu import cpu_quota
+from stowplan_autoscaling.contention.qos import UNLIMITED
 from stowplan_autoscaling.kernel import SECOND
 from stowplan_autoscaling.metrics.usage import CPU, MEMORY, ContainerShare
 from stowplan_scheduler.quantity import parse_quantity

@@ -24,7 +24,7 @@ from typing import TYPE_CHECKING, Final, NamedTuple
 import numpy as np
 from numpy.typing import NDArray
 
-from stowplan_autoscaling.contention import NANO, CpuTree, Weights, in_nano
+from stowplan_autoscaling.contention.cpu import NANO, CpuTree, Weights, in_nano
 from stowplan_autoscaling.contention.qos import UNLIMITED
 from stowplan_scheduler.cache.flags import all_true, any_true, true_at
 

@@ -5,7 +5,7 @@ from __future__ import annotations
 from typing import TYPE_CHECKING
 
 from stowplan_autoscaling.cluster.pods import RUNNING
-from stowplan_autoscaling.demand import PodIps
+from stowplan_autoscaling.demand.ceilings import PodIps
 
 if TYPE_CHECKING:
     from stowplan_autoscaling.cluster.pods import ClusterPod

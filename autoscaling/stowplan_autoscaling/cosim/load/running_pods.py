@@ -13,7 +13,7 @@ from typing import Final
 
 import numpy as np
 
-from stowplan_autoscaling.demand import PlacedPods, PodColumns
+from stowplan_autoscaling.demand.pods import PlacedPods, PodColumns
 
 from .usage_table import Ints
 

@@ -12,7 +12,7 @@ from typing import TYPE_CHECKING
 from stowplan_autoscaling.kernel import SECOND, Timer
 
 if TYPE_CHECKING:
-    from stowplan_autoscaling.cluster.kubelet import Kubelets
+    from stowplan_autoscaling.cluster.kubelet.kubelets import Kubelets
     from stowplan_autoscaling.cosim.world import World
 
     from .running_pods import Member

@@ -17,11 +17,11 @@ from stowplan_scheduler.cache.flags import true_at
 from .usage_table import Booleans, Floats, Ints, Roster
 
 if TYPE_CHECKING:
-    from stowplan_autoscaling.cluster.kubelet import Kubelets
+    from stowplan_autoscaling.cluster.kubelet.kubelets import Kubelets
     from stowplan_autoscaling.cluster.pods import ClusterPod
     from stowplan_autoscaling.cosim.observers.pods import PodLife
     from stowplan_autoscaling.cosim.world import World
-    from stowplan_autoscaling.metrics import UsageHistory
+    from stowplan_autoscaling.metrics.usage_history import UsageHistory
 
     from .applications import Applications
     from .container_use import Split

@@ -9,7 +9,7 @@ from collections.abc import Mapping
 
 import numpy as np
 
-from stowplan_autoscaling.contention import NANO
+from stowplan_autoscaling.contention.cpu import NANO
 from stowplan_scheduler.cache.flags import true_at
 
 from .usage_table import Floats, Roster

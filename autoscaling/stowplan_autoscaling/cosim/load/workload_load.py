@@ -12,8 +12,9 @@ from typing import TYPE_CHECKING, Final
 
 import numpy as np
 
-from stowplan_autoscaling.demand import PodColumns, Service, ServiceSample, WorkQueue
-from stowplan_autoscaling.demand.worker import QueueSample
+from stowplan_autoscaling.demand.pods import PodColumns
+from stowplan_autoscaling.demand.service import Service, ServiceSample
+from stowplan_autoscaling.demand.worker import QueueSample, WorkQueue
 
 from .running_pods import Members
 from .usage_table import Floats, Ints, Roster

@@ -15,9 +15,9 @@ from typing import TYPE_CHECKING, Final
 
 import numpy as np
 
-from stowplan_autoscaling.contention import UNLIMITED
 from stowplan_autoscaling.contention.containers import container_limit, running_containers
-from stowplan_autoscaling.demand import Service
+from stowplan_autoscaling.contention.qos import UNLIMITED
+from stowplan_autoscaling.demand.service import Service
 from stowplan_autoscaling.demand.worst_pod import above_limit, busiest_load
 from stowplan_autoscaling.kernel import SECOND, Timer
 from stowplan_autoscaling.loading.queries.limits import limits_of

@@ -6,8 +6,8 @@ from typing import TYPE_CHECKING, Any, Final
 
 from stowplan_autoscaling.cosim.diagnosis.obstacles import owner_name
 from stowplan_autoscaling.kernel import SECOND
-from stowplan_autoscaling.results import AttemptRecord, EventRecord
 from stowplan_autoscaling.results.clues import Preemption
+from stowplan_autoscaling.results.records import AttemptRecord, EventRecord
 from stowplan_scheduler.effects import AttemptFailed, Bind, DeleteVictim, Effect, RecordEvent
 
 from .pods import PENDING, PodLife

@@ -10,10 +10,10 @@ from typing import TYPE_CHECKING
 
 from stowplan_autoscaling.hpa.defaults import default_hpa
 from stowplan_autoscaling.hpa.objects import HorizontalPodAutoscaler, MetricSpec, MetricTarget
-from stowplan_autoscaling.keda import ScaledObject
+from stowplan_autoscaling.keda.objects import ScaledObject
 from stowplan_autoscaling.kernel import SECOND
 from stowplan_autoscaling.loading.workloads.autoscalers import autoscaler_of, scaled_object_of
-from stowplan_autoscaling.results import LoopReport
+from stowplan_autoscaling.results.report import LoopReport
 from stowplan_autoscaling.spec.node_starts import providers_of
 from stowplan_autoscaling.spec.simulation import SimulationSpec
 from stowplan_autoscaling.spec.supply import ClusterAutoscalerSpec, KarpenterSpec

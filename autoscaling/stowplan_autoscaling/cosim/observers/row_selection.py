@@ -11,7 +11,7 @@ from typing import TYPE_CHECKING
 
 import numpy as np
 
-from stowplan_autoscaling.demand import Service
+from stowplan_autoscaling.demand.service import Service
 from stowplan_scheduler.cache.flags import true_at
 
 if TYPE_CHECKING:

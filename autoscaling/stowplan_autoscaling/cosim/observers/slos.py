@@ -12,7 +12,9 @@ from typing import TYPE_CHECKING, Final
 
 import numpy as np
 
-from stowplan_autoscaling.demand import Fleet, Service, WorkQueue
+from stowplan_autoscaling.demand.fleet import Fleet
+from stowplan_autoscaling.demand.service import Service
+from stowplan_autoscaling.demand.worker import WorkQueue
 from stowplan_autoscaling.kernel import SECOND
 
 if TYPE_CHECKING:
@@ -20,7 +22,7 @@ if TYPE_CHECKING:
     from stowplan_autoscaling.cosim.world import World
     from stowplan_autoscaling.demand.fleet_rows import Part
     from stowplan_autoscaling.demand.latency import Response
-    from stowplan_autoscaling.results import Recorder
+    from stowplan_autoscaling.results.recorder import Recorder
     from stowplan_autoscaling.spec.faults import Objective
 
 _STEPS: Final = 20

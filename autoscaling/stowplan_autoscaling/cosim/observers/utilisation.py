@@ -12,7 +12,7 @@ import numpy as np
 
 from stowplan_autoscaling.ecosystem.clouds import is_serverless
 from stowplan_autoscaling.kernel import SECOND
-from stowplan_autoscaling.results import Integrals
+from stowplan_autoscaling.results.levels import Integrals
 
 from .node_pools import READY_STATES, allocatable_of, pool_name, state_of
 

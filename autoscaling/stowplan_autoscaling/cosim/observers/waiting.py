@@ -14,10 +14,10 @@ from __future__ import annotations
 from typing import TYPE_CHECKING, NamedTuple
 
 from stowplan_autoscaling.kernel import SECOND
-from stowplan_autoscaling.results import Waiting
+from stowplan_autoscaling.results.records import Waiting
 
 if TYPE_CHECKING:
-    from stowplan_autoscaling.cluster.kubelet import PodTimeline
+    from stowplan_autoscaling.cluster.kubelet.timeline import PodTimeline
 
     from .pods import PodLife
 

@@ -9,8 +9,8 @@ import numpy as np
 
 from stowplan_autoscaling.hpa.defaults import default_hpa
 from stowplan_autoscaling.judge.pricing.placement import CPU, Placement, size_of
-from stowplan_autoscaling.keda import check_scaled_object
 from stowplan_autoscaling.keda.hpa import hpa_of
+from stowplan_autoscaling.keda.validation import check_scaled_object
 from stowplan_autoscaling.loading.owners import target_of
 from stowplan_autoscaling.loading.queries.replicas import replica_bounds
 from stowplan_autoscaling.loading.workloads.autoscalers import autoscaler_of, scaled_object_of

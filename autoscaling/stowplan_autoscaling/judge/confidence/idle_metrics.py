@@ -9,7 +9,8 @@ import numpy as np
 
 from stowplan_autoscaling.hpa.defaults import default_hpa
 from stowplan_autoscaling.inputs.scaler_metrics import SCALER_KINDS, scaler_metrics
-from stowplan_autoscaling.keda import check_scaled_object, hpa_of
+from stowplan_autoscaling.keda.hpa import hpa_of
+from stowplan_autoscaling.keda.validation import check_scaled_object
 from stowplan_autoscaling.loading.admission.applying import amounts_of
 from stowplan_autoscaling.loading.owners import long_running, simulated_target_of
 from stowplan_autoscaling.loading.workloads.autoscalers import autoscaler_of, scaled_object_of

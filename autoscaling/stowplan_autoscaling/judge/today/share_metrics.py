@@ -9,7 +9,8 @@ from typing import TYPE_CHECKING, Final
 
 from stowplan_autoscaling.inputs.scaler_metrics import SCALER_KINDS, scaler_metrics, stated_kind
 from stowplan_autoscaling.judge.pricing.placement import CPU
-from stowplan_autoscaling.keda import ExternalTrigger, check_scaled_object
+from stowplan_autoscaling.keda.triggers import ExternalTrigger
+from stowplan_autoscaling.keda.validation import check_scaled_object
 from stowplan_autoscaling.loading.owners import at, entries, target_of
 from stowplan_autoscaling.loading.workloads.autoscalers import scaled_object_of
 from stowplan_autoscaling.results.findings import finding

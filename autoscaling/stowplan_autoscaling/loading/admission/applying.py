@@ -152,7 +152,7 @@ def _is_same(live: Mapping[str, Any], new: Mapping[str, Any]) -> bool:
 
 
 def _comparable(template: Mapping[str, Any]) -> tuple[object, ...]:
-    from stowplan_autoscaling.cluster.kubelet import probe_of
+    from stowplan_autoscaling.cluster.kubelet.application import probe_of
 
     notes = {key: text for key, text in at(template, "metadata", "annotations").items() if key != RESTARTED_AT}
     spec = without_nulls(at(template, "spec"))

@@ -4,8 +4,8 @@ from __future__ import annotations
 
 from collections.abc import Iterator, Sequence
 
-from stowplan_autoscaling.contention import UNLIMITED, pod_resources
 from stowplan_autoscaling.contention.containers import main_container, running_containers
+from stowplan_autoscaling.contention.qos import UNLIMITED, pod_resources
 from stowplan_autoscaling.loading.manifests import Manifest
 from stowplan_autoscaling.loading.workloads.pool_use import pod_of
 from stowplan_autoscaling.spec.simulation import SimulationSpec

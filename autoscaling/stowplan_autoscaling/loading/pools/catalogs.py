@@ -14,7 +14,7 @@ from stowplan_autoscaling.inputs.errors import FieldError, InputError
 from stowplan_autoscaling.inputs.formats.json_reader import json_documents
 from stowplan_autoscaling.inputs.formats.sources import Format
 from stowplan_autoscaling.loading.manifests import Files, Manifest
-from stowplan_autoscaling.prices import CatalogType, read_catalog
+from stowplan_autoscaling.prices.catalog import CatalogType, read_catalog
 from stowplan_autoscaling.prices.catalog_csv import read_csv_catalog
 from stowplan_autoscaling.prices.catalog_json import read_json_catalog
 from stowplan_autoscaling.prices.hardware import Hardware, HardwareList

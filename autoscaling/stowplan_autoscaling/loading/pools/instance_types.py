@@ -21,8 +21,8 @@ from stowplan_autoscaling.loading.known import labels_of_node
 from stowplan_autoscaling.loading.manifests import Manifest
 from stowplan_autoscaling.loading.node_groups import MAX_PODS, allocatable_of
 from stowplan_autoscaling.loading.validation.node_labels import check_labels, check_value
-from stowplan_autoscaling.prices import PriceBook, generic, reservations
-from stowplan_autoscaling.prices.book import DEFAULT_CURRENCY
+from stowplan_autoscaling.prices import generic, reservations
+from stowplan_autoscaling.prices.book import DEFAULT_CURRENCY, PriceBook
 from stowplan_autoscaling.prices.hardware import GPU_RESOURCES, KWOK_PREFIX, TYPE_PREFIXES, Cloud, Hardware, cloud_of
 from stowplan_autoscaling.prices.rates import family_of_type
 from stowplan_autoscaling.prices.reservations import CPU, DEFAULT_SETTINGS, MEMORY, MIB, PODS, SIGNALS, NodeSettings

@@ -7,7 +7,7 @@ from typing import Any, Final
 
 from stowplan_autoscaling.inputs.errors import shown
 from stowplan_autoscaling.loading.manifests import Manifest
-from stowplan_autoscaling.prices import PriceBook
+from stowplan_autoscaling.prices.book import PriceBook
 from stowplan_autoscaling.spec.errors import some_of
 from stowplan_autoscaling.spec.simulation import SimulationSpec
 from stowplan_autoscaling.supply.pools import INSTANCE_TYPE_LABEL, SPOT, Offer, Pool

@@ -13,8 +13,7 @@ from typing import Final
 
 from stowplan_autoscaling.loading.known import labels_of_node
 from stowplan_autoscaling.loading.manifests import Manifest
-from stowplan_autoscaling.prices import Offering, PriceBook
-from stowplan_autoscaling.prices.book import Commitment
+from stowplan_autoscaling.prices.book import Commitment, Offering, PriceBook
 from stowplan_autoscaling.spec.errors import some_of
 from stowplan_autoscaling.spec.gaps import Notices, new_gap
 from stowplan_autoscaling.supply.pools import CAPACITY_TYPE_LABEL, ON_DEMAND, RESERVED, Offer, Pool

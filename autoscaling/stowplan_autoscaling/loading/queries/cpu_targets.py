@@ -7,8 +7,8 @@ from typing import NamedTuple
 
 from stowplan_autoscaling.hpa.defaults import default_hpa
 from stowplan_autoscaling.hpa.objects import HorizontalPodAutoscaler, MetricTarget
-from stowplan_autoscaling.keda import check_scaled_object
 from stowplan_autoscaling.keda.hpa import hpa_of
+from stowplan_autoscaling.keda.validation import check_scaled_object
 from stowplan_autoscaling.loading.manifests import Manifest
 from stowplan_autoscaling.loading.owners import target_of
 from stowplan_autoscaling.loading.workloads.autoscalers import autoscaler_of, scaled_object_of

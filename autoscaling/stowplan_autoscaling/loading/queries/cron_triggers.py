@@ -6,9 +6,9 @@ from collections.abc import Iterator, Sequence
 from itertools import pairwise
 from typing import Final, NamedTuple
 
-from stowplan_autoscaling.keda import check_scaled_object
 from stowplan_autoscaling.keda.cron import Window
 from stowplan_autoscaling.keda.triggers import ExternalTrigger
+from stowplan_autoscaling.keda.validation import check_scaled_object
 from stowplan_autoscaling.kernel import MINUTE
 from stowplan_autoscaling.loading.dumps.fields import Object
 from stowplan_autoscaling.loading.manifests import Manifest

@@ -15,15 +15,9 @@ from stowplan_autoscaling.inputs.collect import MAX_PODS
 from stowplan_autoscaling.inputs.decode import explain, without_nulls
 from stowplan_autoscaling.inputs.errors import FieldError, InputError, shown
 from stowplan_autoscaling.inputs.keys import AUTOSCALED
-from stowplan_autoscaling.keda import (
-    ExternalTrigger,
-    ResourceTrigger,
-    ScaledObject,
-    check_scaled_object,
-    decode_scaled_object,
-)
-from stowplan_autoscaling.keda.objects import PAUSE_REPLICAS
-from stowplan_autoscaling.keda.triggers import KAFKA, Trigger
+from stowplan_autoscaling.keda.objects import PAUSE_REPLICAS, ScaledObject
+from stowplan_autoscaling.keda.triggers import KAFKA, ExternalTrigger, ResourceTrigger, Trigger
+from stowplan_autoscaling.keda.validation import check_scaled_object, decode_scaled_object
 from stowplan_autoscaling.loading.known import Known
 from stowplan_autoscaling.loading.manifests import Manifest
 from stowplan_autoscaling.loading.owners import target_of

@@ -6,7 +6,7 @@ from collections.abc import Sequence
 
 from stowplan_autoscaling.inputs.errors import FieldError, InputError
 from stowplan_autoscaling.inputs.scaler_metrics import scaler_metrics
-from stowplan_autoscaling.keda import ExternalTrigger
+from stowplan_autoscaling.keda.triggers import ExternalTrigger
 from stowplan_autoscaling.loading.manifests import Manifest
 from stowplan_autoscaling.loading.owners import target_of
 from stowplan_autoscaling.spec.demand import QueueMetric

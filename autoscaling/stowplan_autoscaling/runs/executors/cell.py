@@ -8,11 +8,12 @@ from typing import TYPE_CHECKING, Final, Literal, NamedTuple
 
 import msgspec
 
-from stowplan_autoscaling.cosim import run
+from stowplan_autoscaling.cosim.run import run
 from stowplan_autoscaling.inputs.errors import InputError
 from stowplan_autoscaling.kernel import LivelockError
-from stowplan_autoscaling.results import FolderSink, RunReport, UnfinishedError, read_summary
-from stowplan_autoscaling.results.folder import copy_run
+from stowplan_autoscaling.results.folder import FolderSink, copy_run, read_summary
+from stowplan_autoscaling.results.recorder import UnfinishedError
+from stowplan_autoscaling.results.report import RunReport
 from stowplan_autoscaling.runs.measures.run_tables import check_headers
 from stowplan_autoscaling.runs.measuring import Measures, measure, read_measures, write_measures
 from stowplan_autoscaling.runs.monthly.lead_in import CutShortError

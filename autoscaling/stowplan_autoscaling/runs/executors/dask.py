@@ -21,7 +21,7 @@ from uuid import uuid4
 
 from stowplan_autoscaling.inputs.errors import InputError, shown
 from stowplan_autoscaling.inputs.formats.result_files import write_result
-from stowplan_autoscaling.results import FolderSink
+from stowplan_autoscaling.results.folder import FolderSink
 from stowplan_autoscaling.results.records import SUMMARY_FILE
 from stowplan_scheduler import __version__
 

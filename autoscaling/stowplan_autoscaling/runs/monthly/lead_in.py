@@ -13,7 +13,7 @@ from stowplan_autoscaling.cosim.observers.loop_reports import loop_reports
 from stowplan_autoscaling.demand.series import Series
 from stowplan_autoscaling.demand.series.piecewise import Piecewise, piecewise
 from stowplan_autoscaling.kernel import SECOND, LivelockError
-from stowplan_autoscaling.results import INTERRUPTED, Recorder, RunHeader
+from stowplan_autoscaling.results.recorder import INTERRUPTED, Recorder, RunHeader
 from stowplan_autoscaling.spec.timeline import Change, Scale
 
 from .bill import Bill

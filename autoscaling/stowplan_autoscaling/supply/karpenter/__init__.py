@@ -10,39 +10,3 @@ Everything is a function of what it is given, in virtual time. Follows Karpenter
 other releases do differently. docs/contributing/architecture/supply.md says what is left out and where an order is
 declared that upstream leaves to chance.
 """
-
-from .batcher import Batcher
-from .claims import Claim
-from .cluster_state import ClusterState
-from .instance_types import InstanceType, Offering, TypeTable
-from .node_claims import NodeClaim
-from .node_pools import Budget, Disruption, NodePool
-from .options import Options
-from .provisioner import may_launch, nominate, schedule
-from .requirement import Requirement, exists, one_of
-from .requirements import Requirements
-from .scheduler import Catalogue, Engine, Results
-
-__all__ = [
-    "Batcher",
-    "Budget",
-    "Catalogue",
-    "Claim",
-    "ClusterState",
-    "Disruption",
-    "Engine",
-    "InstanceType",
-    "NodeClaim",
-    "NodePool",
-    "Offering",
-    "Options",
-    "Requirement",
-    "Requirements",
-    "Results",
-    "TypeTable",
-    "exists",
-    "may_launch",
-    "nominate",
-    "one_of",
-    "schedule",
-]

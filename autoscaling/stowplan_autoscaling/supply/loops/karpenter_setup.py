@@ -20,9 +20,10 @@ from stowplan_autoscaling.supply.karpenter.labels import (
     ZONE,
 )
 from stowplan_autoscaling.supply.karpenter.node_pools import Budget, Disruption, NodePool
+from stowplan_autoscaling.supply.karpenter.options import Options
 from stowplan_autoscaling.supply.karpenter.requirement import Requirement, one_of
 from stowplan_autoscaling.supply.karpenter.requirements import Requirements
-from stowplan_autoscaling.supply.karpenter.scheduler import Catalogue, Engine, Options
+from stowplan_autoscaling.supply.karpenter.scheduler import Catalogue, Engine
 from stowplan_autoscaling.supply.pools import POOL_LABEL, RESERVED, MachineType, Offer, Pool
 from stowplan_scheduler.selectors import DOES_NOT_EXIST
 

@@ -131,7 +131,7 @@ def _check(flags: dict[str, Any], image: str) -> None:
         except SettingsError as error:
             raise _bad("prometheus", str(error)) from None
     for address in flags["dask"]:
-        from stowplan_autoscaling.experiment import DaskExecutor
+        from stowplan_autoscaling.runs.executors.dask import DaskExecutor
 
         try:
             DaskExecutor(address)

@@ -17,7 +17,7 @@ def print_document(report: ReportPart, output: str) -> None:
     if output == "yaml":
         print_yaml(report)
         return
-    from stowplan_autoscaling.results import report_bytes
+    from stowplan_autoscaling.results.report import report_bytes
 
     click.echo(report_bytes(report), nl=False)
 

@@ -6,7 +6,7 @@ import re
 from collections.abc import Sequence
 from typing import Final
 
-from stowplan_autoscaling.placement import ExplanationReport, NodeVerdictReport, RejectionReport
+from stowplan_autoscaling.placement.report import ExplanationReport, NodeVerdictReport, RejectionReport
 from stowplan_autoscaling.text.blocks import Block, Cell, Column, Listing, Paragraph, Table
 from stowplan_autoscaling.text.clauses import sentence
 

@@ -5,14 +5,8 @@ from __future__ import annotations
 from collections.abc import Callable, Iterator, Sequence
 from typing import IO, Final
 
-from stowplan_autoscaling.placement import (
-    Amount,
-    ConfigurationReport,
-    LargestPod,
-    Report,
-    ResourceReport,
-    highlights,
-)
+from stowplan_autoscaling.placement.highlights import highlights
+from stowplan_autoscaling.placement.report import Amount, ConfigurationReport, LargestPod, Report, ResourceReport
 from stowplan_autoscaling.text.blocks import Answer, Block, Cell, Column, Listing, Table
 
 from .answer import print_answer

@@ -19,7 +19,7 @@ from stowplan_autoscaling.text.one_line import one_line
 if TYPE_CHECKING:
     from rich.progress import Progress
 
-    from stowplan_autoscaling.experiment import Cell
+    from stowplan_autoscaling.runs.executors.cell import Cell
 
 Report = Callable[[str, int, int], None]
 """Told what is being done, how much of it is done and how much there is in all (0: not known)."""

@@ -11,7 +11,8 @@ from dataclasses import dataclass
 import numpy as np
 
 from stowplan_scheduler.cache.node_table import Int64s
-from stowplan_scheduler.resources import Resource, is_scalar_resource
+from stowplan_scheduler.names import is_scalar_resource
+from stowplan_scheduler.resources import Resource
 
 
 @dataclass(frozen=True, slots=True)

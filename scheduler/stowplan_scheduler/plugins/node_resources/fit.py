@@ -26,7 +26,8 @@ from stowplan_scheduler.framework.interface import (
     Scores,
 )
 from stowplan_scheduler.framework.status import Code
-from stowplan_scheduler.resources import Resource, allocated_request, is_extended_resource, is_resize_deferred
+from stowplan_scheduler.names import is_extended_resource
+from stowplan_scheduler.resources import Resource, allocated_request, is_resize_deferred
 
 from . import hints
 from .allocation import Scored, scored_resources

@@ -9,7 +9,8 @@ import pytest
 from hypothesis import given
 from hypothesis import strategies as st
 
-from stowplan_autoscaling.cluster.controllers.cron_job import ScheduleError, parse_schedule
+from stowplan_autoscaling.cluster.controllers.cron_job import parse_schedule
+from stowplan_autoscaling.cluster.controllers.cron_job.errors import ScheduleError
 from stowplan_autoscaling.cluster.controllers.cron_job.schedule import CronSchedule, parse_duration
 from stowplan_autoscaling.kernel import SECOND
 

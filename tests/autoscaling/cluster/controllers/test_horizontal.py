@@ -23,8 +23,8 @@ from stowplan_autoscaling.cluster.objects.apps import Deployment, DeploymentSpec
 from stowplan_autoscaling.cluster.pods import FALSE, PENDING, RUNNING, TRUE, ClusterPod
 from stowplan_autoscaling.cluster.selector_index import SelectorIndex
 from stowplan_autoscaling.cluster.work_queue import TokenBucket
-from stowplan_autoscaling.hpa import MetricsError, PodMetric
 from stowplan_autoscaling.hpa.loop import HorizontalPodAutoscalers
+from stowplan_autoscaling.hpa.metrics import MetricsError, PodMetric
 from stowplan_autoscaling.hpa.objects import (
     CrossVersionObjectReference,
     MetricSpec,

@@ -8,7 +8,10 @@ from msgspec.structs import replace
 
 from stowplan_autoscaling.cluster.api_server import ApiServer
 from stowplan_autoscaling.cluster.feed import ChangeFeed
-from stowplan_autoscaling.cluster.kubelet import ApplicationModel, ImageCatalog, KubeletConfig, Kubelets, fixed
+from stowplan_autoscaling.cluster.kubelet.application import ApplicationModel
+from stowplan_autoscaling.cluster.kubelet.config import ImageCatalog, KubeletConfig
+from stowplan_autoscaling.cluster.kubelet.delays import fixed
+from stowplan_autoscaling.cluster.kubelet.kubelets import Kubelets
 from stowplan_autoscaling.cluster.objects.nodes import Node
 from stowplan_autoscaling.cluster.pods import PENDING, ClusterPod
 from stowplan_autoscaling.kernel import SECOND, Kernel, nanoseconds

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from stowplan_autoscaling.cluster.kubelet import allocatable
+from stowplan_autoscaling.cluster.kubelet.allocatable import allocatable
 
 GIB = 1 << 30
 

@@ -7,7 +7,9 @@ from hypothesis import strategies as st
 
 from autoscaling.cluster.kubelet.one_node import Cluster, asking, container
 from stowplan_autoscaling.cluster.errors import NotFoundError
-from stowplan_autoscaling.cluster.kubelet import ApplicationModel, ContainerModel, ImageCatalog, Probe, uniform
+from stowplan_autoscaling.cluster.kubelet.application import ApplicationModel, ContainerModel, Probe
+from stowplan_autoscaling.cluster.kubelet.config import ImageCatalog
+from stowplan_autoscaling.cluster.kubelet.delays import uniform
 from stowplan_scheduler.resources import Resource
 from support.sweeps import sampled
 

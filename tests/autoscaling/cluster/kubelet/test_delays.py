@@ -6,7 +6,7 @@ import math
 
 import pytest
 
-from stowplan_autoscaling.cluster.kubelet import NO_DELAY, Delay, fixed, log_normal, uniform
+from stowplan_autoscaling.cluster.kubelet.delays import NO_DELAY, Delay, fixed, log_normal, uniform
 from stowplan_autoscaling.kernel import MILLISECOND, SECOND
 
 

@@ -7,7 +7,8 @@ from itertools import pairwise
 import pytest
 
 from autoscaling.cluster.kubelet.one_node import Cluster, container
-from stowplan_autoscaling.cluster.kubelet import ApplicationModel, ContainerModel, Probe, fixed
+from stowplan_autoscaling.cluster.kubelet.application import ApplicationModel, ContainerModel, Probe
+from stowplan_autoscaling.cluster.kubelet.delays import fixed
 
 CRASHING = ApplicationModel(default=ContainerModel(run=fixed(5), exit_code=1))
 TASK = ApplicationModel(default=ContainerModel(run=fixed(10)))

@@ -7,14 +7,9 @@ from itertools import pairwise
 import pytest
 
 from autoscaling.cluster.kubelet.one_node import START, Cluster, asking, container
-from stowplan_autoscaling.cluster.kubelet import (
-    ApplicationModel,
-    ContainerModel,
-    ImageCatalog,
-    Probe,
-    fixed,
-    uniform,
-)
+from stowplan_autoscaling.cluster.kubelet.application import ApplicationModel, ContainerModel, Probe
+from stowplan_autoscaling.cluster.kubelet.config import ImageCatalog
+from stowplan_autoscaling.cluster.kubelet.delays import fixed, uniform
 from stowplan_autoscaling.kernel import SECOND
 
 

@@ -5,13 +5,8 @@ from __future__ import annotations
 import numpy as np
 import pytest
 
-from stowplan_autoscaling.supply.cluster_autoscaler.expanders import (
-    ExpanderChain,
-    ExpanderContext,
-    ExpanderError,
-    Option,
-    PodPrices,
-)
+from stowplan_autoscaling.supply.cluster_autoscaler.expanders import ExpanderChain, ExpanderContext, Option, PodPrices
+from stowplan_autoscaling.supply.cluster_autoscaler.expanders.base import ExpanderError
 from stowplan_autoscaling.supply.cluster_autoscaler.expanders.price import preferred_cpu, suppressed_unfitness
 from stowplan_autoscaling.supply.cluster_autoscaler.expanders.waste import least_waste
 from stowplan_autoscaling.supply.cluster_autoscaler.templates import TemplateNode

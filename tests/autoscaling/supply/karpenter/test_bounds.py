@@ -10,7 +10,6 @@ from typing import Any
 import pytest
 
 from stowplan_autoscaling.kernel import MINUTE
-from stowplan_autoscaling.supply.karpenter import Disruption, one_of
 from stowplan_autoscaling.supply.karpenter.disruption.candidates import Candidate
 from stowplan_autoscaling.supply.karpenter.disruption.consolidation import consolidate
 from stowplan_autoscaling.supply.karpenter.disruption.simulation import Scene
@@ -24,6 +23,8 @@ from stowplan_autoscaling.supply.karpenter.labels import (
     SPOT,
     ZONE,
 )
+from stowplan_autoscaling.supply.karpenter.node_pools import Disruption
+from stowplan_autoscaling.supply.karpenter.requirement import one_of
 from stowplan_scheduler.objects import Taint
 from support.builders import PodBuilder, node_term, selector
 

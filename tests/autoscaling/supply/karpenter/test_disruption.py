@@ -9,25 +9,23 @@ import pytest
 from msgspec.structs import replace as changed
 
 from stowplan_autoscaling.kernel import MINUTE, SECOND
-from stowplan_autoscaling.supply.karpenter import Budget, Disruption, one_of
-from stowplan_autoscaling.supply.karpenter.disruption import (
+from stowplan_autoscaling.supply.karpenter.disruption.balanced import score
+from stowplan_autoscaling.supply.karpenter.disruption.budgets import allowed, remaining
+from stowplan_autoscaling.supply.karpenter.disruption.candidates import PoolTotals, may_be_disrupted
+from stowplan_autoscaling.supply.karpenter.disruption.commands import (
     DELETE,
     DRIFTED,
     EMPTY,
     REPLACE,
     UNDERUTILIZED,
     Command,
-    Idle,
-    Start,
-    Wait,
 )
-from stowplan_autoscaling.supply.karpenter.disruption.balanced import score
-from stowplan_autoscaling.supply.karpenter.disruption.budgets import allowed, remaining
-from stowplan_autoscaling.supply.karpenter.disruption.candidates import PoolTotals, may_be_disrupted
+from stowplan_autoscaling.supply.karpenter.disruption.controller import Idle, Start, Wait
 from stowplan_autoscaling.supply.karpenter.disruption.cost import disruption_cost, eviction_cost
 from stowplan_autoscaling.supply.karpenter.labels import CAPACITY_TYPE, ON_DEMAND, SPOT
-from stowplan_autoscaling.supply.karpenter.node_pools import BALANCED, WHEN_EMPTY, NodePool
+from stowplan_autoscaling.supply.karpenter.node_pools import BALANCED, WHEN_EMPTY, Budget, Disruption, NodePool
 from stowplan_autoscaling.supply.karpenter.pool_counts import count_nodes, standing
+from stowplan_autoscaling.supply.karpenter.requirement import one_of
 from stowplan_scheduler.objects import ObjectMeta, Pod, PodDisruptionBudget, PodDisruptionBudgetSpec
 from stowplan_scheduler.timestamps import parse_time
 from support.builders import PodBuilder, selector

@@ -8,9 +8,10 @@ import numpy as np
 import pytest
 
 from stowplan_autoscaling.kernel import MINUTE, SECOND
-from stowplan_autoscaling.supply.karpenter import Budget, Disruption, one_of
 from stowplan_autoscaling.supply.karpenter.existing_nodes import ExistingNodes
 from stowplan_autoscaling.supply.karpenter.labels import ZONE
+from stowplan_autoscaling.supply.karpenter.node_pools import Budget, Disruption
+from stowplan_autoscaling.supply.karpenter.requirement import one_of
 from stowplan_autoscaling.supply.karpenter.scheduler import Scheduler
 from stowplan_autoscaling.supply.karpenter.shapes import Shapes
 from stowplan_autoscaling.supply.karpenter.state_nodes import KnownPod

@@ -12,11 +12,12 @@ import pytest
 from hypothesis import given
 from hypothesis import strategies as st
 
-from stowplan_autoscaling.supply.karpenter import InstanceType, Offering, Requirement, Requirements, TypeTable, one_of
 from stowplan_autoscaling.supply.karpenter.amounts import Axis
-from stowplan_autoscaling.supply.karpenter.instance_types import available_offerings
+from stowplan_autoscaling.supply.karpenter.instance_types import InstanceType, Offering, TypeTable, available_offerings
 from stowplan_autoscaling.supply.karpenter.labels import ARCH, CAPACITY_TYPE, INSTANCE_TYPE, ON_DEMAND, SPOT, ZONE
 from stowplan_autoscaling.supply.karpenter.min_values import types_needed, unsatisfied
+from stowplan_autoscaling.supply.karpenter.requirement import Requirement, one_of
+from stowplan_autoscaling.supply.karpenter.requirements import Requirements
 from stowplan_scheduler.quantity import NANOS
 from support.kwok_catalogue import CPU_LABEL, FAMILY_LABEL, KWOK_WELL_KNOWN
 

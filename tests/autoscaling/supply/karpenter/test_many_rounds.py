@@ -9,19 +9,15 @@ import numpy as np
 import pytest
 
 from stowplan_autoscaling.kernel import MINUTE, SECOND
-from stowplan_autoscaling.supply.karpenter import Budget, Disruption, one_of
-from stowplan_autoscaling.supply.karpenter.disruption import (
-    DisruptionController,
-    DisruptionQueue,
-    Start,
-    Wait,
-    simulation,
-)
+from stowplan_autoscaling.supply.karpenter.disruption import simulation
 from stowplan_autoscaling.supply.karpenter.disruption.bounds import are_hopeless
 from stowplan_autoscaling.supply.karpenter.disruption.consolidation import VainLook
+from stowplan_autoscaling.supply.karpenter.disruption.controller import DisruptionController, Start, Wait
 from stowplan_autoscaling.supply.karpenter.disruption.methods import Method
+from stowplan_autoscaling.supply.karpenter.disruption.queue import DisruptionQueue
 from stowplan_autoscaling.supply.karpenter.labels import ZONE
-from stowplan_autoscaling.supply.karpenter.node_pools import BALANCED, NodePool
+from stowplan_autoscaling.supply.karpenter.node_pools import BALANCED, Budget, Disruption, NodePool
+from stowplan_autoscaling.supply.karpenter.requirement import one_of
 from support.builders import PodBuilder, selector
 from support.sweeps import sampled
 

@@ -7,8 +7,9 @@ import pytest
 from msgspec.structs import replace
 
 from stowplan_autoscaling.kernel import MINUTE, SECOND
-from stowplan_autoscaling.supply.karpenter import Disruption, Engine
+from stowplan_autoscaling.supply.karpenter.node_pools import Disruption
 from stowplan_autoscaling.supply.karpenter.node_table import NodeTable
+from stowplan_autoscaling.supply.karpenter.scheduler import Engine
 from stowplan_autoscaling.supply.karpenter.snapshot import Snapshot
 from support.builders import PodBuilder, selector
 from support.sweeps import sampled

@@ -6,7 +6,7 @@ import pytest
 from hypothesis import given
 from hypothesis import strategies as st
 
-from stowplan_autoscaling.supply.karpenter import Requirement, exists, one_of
+from stowplan_autoscaling.supply.karpenter.requirement import Requirement, exists, one_of
 
 UNIVERSE = ("a", "b", "c", "1", "2", "3", "4", "5", "6", "-1", "+2", "x9", "")
 """Values that requirements of these tests can tell apart, words and numbers."""

@@ -6,8 +6,8 @@ import pytest
 from hypothesis import given
 from hypothesis import strategies as st
 
-from stowplan_autoscaling.supply.karpenter import Requirement, Requirements, one_of
-from stowplan_autoscaling.supply.karpenter.requirements import EMPTY, Algebra
+from stowplan_autoscaling.supply.karpenter.requirement import Requirement, one_of
+from stowplan_autoscaling.supply.karpenter.requirements import EMPTY, Algebra, Requirements
 from stowplan_scheduler.objects import NodeSelectorRequirement
 
 WELL_KNOWN = frozenset({"zone"})

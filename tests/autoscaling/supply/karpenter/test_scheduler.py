@@ -6,8 +6,9 @@ from typing import Any
 
 import pytest
 
-from stowplan_autoscaling.supply.karpenter import Requirement, may_launch, nominate, one_of
 from stowplan_autoscaling.supply.karpenter.labels import ARCH, CAPACITY_TYPE, INSTANCE_TYPE, ON_DEMAND, SPOT, ZONE
+from stowplan_autoscaling.supply.karpenter.provisioner import may_launch, nominate
+from stowplan_autoscaling.supply.karpenter.requirement import Requirement, one_of
 from stowplan_scheduler.objects import ObjectMeta, PodDisruptionBudget, PodDisruptionBudgetSpec, Taint
 from stowplan_scheduler.quantity import NANOS
 from support.builders import PodBuilder, name_term, node_term, selector

@@ -9,20 +9,14 @@ import pytest
 from msgspec.structs import replace as changed
 
 from stowplan_autoscaling.kernel import MINUTE, SECOND
-from stowplan_autoscaling.supply.karpenter import (
-    Batcher,
-    Disruption,
-    NodeClaim,
-    Options,
-    one_of,
-)
+from stowplan_autoscaling.supply.karpenter.batcher import Batcher
 from stowplan_autoscaling.supply.karpenter.consolidatable import (
     expires_at,
     is_consolidatable,
     notes_pod_event,
     settled_at,
 )
-from stowplan_autoscaling.supply.karpenter.disruption import Command
+from stowplan_autoscaling.supply.karpenter.disruption.commands import Command
 from stowplan_autoscaling.supply.karpenter.disruption.queue import FAILED, READY, WAITING
 from stowplan_autoscaling.supply.karpenter.drift import drift_reason
 from stowplan_autoscaling.supply.karpenter.hashing import HASH_VERSION, template_hash
@@ -35,6 +29,10 @@ from stowplan_autoscaling.supply.karpenter.labels import (
     ON_DEMAND,
     ZONE,
 )
+from stowplan_autoscaling.supply.karpenter.node_claims import NodeClaim
+from stowplan_autoscaling.supply.karpenter.node_pools import Disruption
+from stowplan_autoscaling.supply.karpenter.options import Options
+from stowplan_autoscaling.supply.karpenter.requirement import one_of
 from stowplan_autoscaling.supply.karpenter.taints import UNREGISTERED
 from stowplan_scheduler.objects import Node, NodeSpec, ObjectMeta, Taint
 from stowplan_scheduler.quantity import NANOS

@@ -2,7 +2,8 @@
 
 from __future__ import annotations
 
-from stowplan_autoscaling.supply.karpenter import Requirement, Requirements, one_of
+from stowplan_autoscaling.supply.karpenter.requirement import Requirement, one_of
+from stowplan_autoscaling.supply.karpenter.requirements import Requirements
 from stowplan_autoscaling.supply.karpenter.topology_groups import AFFINITY, ANTI_AFFINITY, Choice, Group, Term
 from stowplan_scheduler.objects import PodSpec
 from support.builders import HOSTNAME, ZONE, PodBuilder, node_term, selector

@@ -4,9 +4,10 @@ from __future__ import annotations
 
 from typing import Any
 
-from stowplan_autoscaling.supply.karpenter import Disruption
-from stowplan_autoscaling.supply.karpenter.disruption import DisruptionController, DisruptionQueue
 from stowplan_autoscaling.supply.karpenter.disruption.candidates import Candidate
+from stowplan_autoscaling.supply.karpenter.disruption.controller import DisruptionController
+from stowplan_autoscaling.supply.karpenter.disruption.queue import DisruptionQueue
+from stowplan_autoscaling.supply.karpenter.node_pools import Disruption
 
 from .worlds import NOW, World, instance_type, pool
 

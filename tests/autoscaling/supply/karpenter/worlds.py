@@ -8,23 +8,11 @@ from typing import Any
 from msgspec.structs import replace
 
 from stowplan_autoscaling.kernel import SECOND
-from stowplan_autoscaling.supply.karpenter import (
-    Catalogue,
-    ClusterState,
-    Engine,
-    InstanceType,
-    NodeClaim,
-    NodePool,
-    Offering,
-    Options,
-    Requirement,
-    Requirements,
-    Results,
-    one_of,
-    schedule,
-)
-from stowplan_autoscaling.supply.karpenter.disruption import DisruptionController, DisruptionQueue
+from stowplan_autoscaling.supply.karpenter.cluster_state import ClusterState
+from stowplan_autoscaling.supply.karpenter.disruption.controller import DisruptionController
+from stowplan_autoscaling.supply.karpenter.disruption.queue import DisruptionQueue
 from stowplan_autoscaling.supply.karpenter.disruption.simulation import Scene
+from stowplan_autoscaling.supply.karpenter.instance_types import InstanceType, Offering
 from stowplan_autoscaling.supply.karpenter.labels import (
     ARCH,
     CAPACITY_TYPE,
@@ -39,6 +27,13 @@ from stowplan_autoscaling.supply.karpenter.labels import (
     TRUE,
     ZONE,
 )
+from stowplan_autoscaling.supply.karpenter.node_claims import NodeClaim
+from stowplan_autoscaling.supply.karpenter.node_pools import NodePool
+from stowplan_autoscaling.supply.karpenter.options import Options
+from stowplan_autoscaling.supply.karpenter.provisioner import schedule
+from stowplan_autoscaling.supply.karpenter.requirement import Requirement, one_of
+from stowplan_autoscaling.supply.karpenter.requirements import Requirements
+from stowplan_autoscaling.supply.karpenter.scheduler import Catalogue, Engine, Results
 from stowplan_scheduler.objects import (
     Node,
     NodeCondition,

@@ -18,7 +18,8 @@ from stowplan_autoscaling.cluster.objects.policy import PodDisruptionBudget
 from stowplan_autoscaling.hpa.stored import HorizontalPodAutoscaler
 from stowplan_autoscaling.hpa.validation import InvalidHPAError, admit
 from stowplan_autoscaling.inputs.decode import without_nulls
-from stowplan_scheduler.config import ConfigurationError, configuration_error_text, load_configuration
+from stowplan_scheduler.config import ConfigurationError, load_configuration
+from stowplan_scheduler.config.errors import configuration_error_text
 from stowplan_scheduler.defaulting import default_object, default_pod_spec
 from stowplan_scheduler.objects import DEFAULT_NAMESPACE, PriorityClass
 from stowplan_scheduler.versions import DEFAULT_VERSION, KubernetesVersion

@@ -26,7 +26,7 @@ from stowplan_autoscaling.cluster.objects.nodes import Node
 from stowplan_autoscaling.cluster.pods import FALSE, RUNNING, TRUE, ClusterPod
 from stowplan_autoscaling.cluster.scheduling import SchedulerProcess
 from stowplan_autoscaling.cluster.selector_index import SelectorIndex
-from stowplan_autoscaling.hpa import HPAFlags
+from stowplan_autoscaling.hpa.controller import HPAFlags
 from stowplan_autoscaling.hpa.loop import HorizontalPodAutoscalers
 from stowplan_autoscaling.hpa.objects import Scale
 from stowplan_autoscaling.hpa.stored import HorizontalPodAutoscaler

@@ -12,10 +12,12 @@ from typing import Any, Final
 from msgspec.structs import replace
 
 from stowplan_autoscaling.supply.karpenter.claims import Claim
-from stowplan_autoscaling.supply.karpenter.disruption import Candidate, Command, DisruptionController, DisruptionQueue
 from stowplan_autoscaling.supply.karpenter.disruption.balanced import scores
 from stowplan_autoscaling.supply.karpenter.disruption.budgets import remaining
-from stowplan_autoscaling.supply.karpenter.disruption.candidates import PoolTotals, by_ratio
+from stowplan_autoscaling.supply.karpenter.disruption.candidates import Candidate, PoolTotals, by_ratio
+from stowplan_autoscaling.supply.karpenter.disruption.commands import Command
+from stowplan_autoscaling.supply.karpenter.disruption.controller import DisruptionController
+from stowplan_autoscaling.supply.karpenter.disruption.queue import DisruptionQueue
 from stowplan_autoscaling.supply.karpenter.disruption.simulation import Scene
 from stowplan_autoscaling.supply.karpenter.disruption.validation import VALIDATION_DELAY
 from stowplan_autoscaling.supply.karpenter.instance_types import available_offerings

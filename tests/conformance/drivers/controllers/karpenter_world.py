@@ -27,9 +27,10 @@ from stowplan_autoscaling.supply.karpenter.labels import (
 )
 from stowplan_autoscaling.supply.karpenter.node_claims import NodeClaim
 from stowplan_autoscaling.supply.karpenter.node_pools import DEFAULT_EXPIRE_AFTER, Budget, Disruption, NodePool
+from stowplan_autoscaling.supply.karpenter.options import Options
 from stowplan_autoscaling.supply.karpenter.releases import DEFAULT_RULES, rules_of_core
 from stowplan_autoscaling.supply.karpenter.requirement import Requirement
-from stowplan_autoscaling.supply.karpenter.scheduler import Catalogue, Engine, Options
+from stowplan_autoscaling.supply.karpenter.scheduler import Catalogue, Engine
 from stowplan_autoscaling.supply.karpenter.volumes import Storage
 from stowplan_scheduler.config.gotext import parse_duration
 from stowplan_scheduler.objects import (

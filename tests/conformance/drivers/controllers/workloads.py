@@ -32,12 +32,8 @@ from stowplan_autoscaling.cluster.work_queue import WorkQueue
 from stowplan_autoscaling.hpa.stored import HorizontalPodAutoscaler
 from stowplan_autoscaling.hpa.validation import InvalidHPAError, admit
 from stowplan_autoscaling.kernel import whole_seconds
-from stowplan_scheduler.config import (
-    ConfigurationError,
-    KubeSchedulerConfiguration,
-    configuration_error_text,
-    load_configuration,
-)
+from stowplan_scheduler.config import ConfigurationError, KubeSchedulerConfiguration, load_configuration
+from stowplan_scheduler.config.errors import configuration_error_text
 from stowplan_scheduler.defaulting import default_pod_spec
 from stowplan_scheduler.objects import controller_of
 from stowplan_scheduler.versions import DEFAULT_VERSION, KubernetesVersion

@@ -9,7 +9,7 @@ import msgspec
 import numpy as np
 
 from stowplan_scheduler.cache.node_view import NodeView
-from stowplan_scheduler.config import configuration_error_text
+from stowplan_scheduler.config.errors import configuration_error_text
 from stowplan_scheduler.events import ObjectAdded
 from stowplan_scheduler.framework.cycle_state import CycleState
 from stowplan_scheduler.framework.diagnosis import SchedulingError

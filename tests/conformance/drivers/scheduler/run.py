@@ -14,7 +14,7 @@ from typing import Any
 
 import msgspec
 
-from stowplan_scheduler.config import configuration_error_text
+from stowplan_scheduler.config.errors import configuration_error_text
 from stowplan_scheduler.devices.claims import ClaimError, released, reserved
 from stowplan_scheduler.effects import (
     DONE,

@@ -10,8 +10,8 @@ import re
 from collections.abc import Callable, Sequence
 from typing import Any, Final
 
-from stowplan_autoscaling.hpa import Outcome
 from stowplan_autoscaling.hpa.objects import HorizontalPodAutoscalerStatus, MetricStatus, MetricValueStatus
+from stowplan_autoscaling.hpa.sync import Outcome
 from stowplan_autoscaling.kernel import SECOND
 
 from .agenda import START
