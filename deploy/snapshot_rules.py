@@ -7,8 +7,8 @@ import textwrap
 from collections import defaultdict
 from pathlib import Path
 
-from stowplan_autoscaling.loading.schema.kinds import LISTED_KINDS
-from stowplan_autoscaling.text.reader_role import READER_ROLE
+from stowplan_autoscaling.base.text.reader_role import READER_ROLE
+from stowplan_autoscaling.cosim.loading.schema.kinds import LISTED_KINDS
 
 FILE = Path(__file__).parent / "kustomize/components/live-simulations/rbac.yaml"
 EXAMPLE = Path(__file__).parents[1] / "examples/ci/role.yaml"

@@ -14,15 +14,15 @@ from typing import Final
 import click
 from tables import TABLES
 
-from stowplan_autoscaling.results.findings.reference import findings_text
-from stowplan_autoscaling.spec.gap_codes import gaps_text
-from stowplan_autoscaling.spec.measures import measures_text
-from stowplan_autoscaling.spec.schema import reference_text
+from stowplan_autoscaling.cosim.results.findings.reference import findings_text
+from stowplan_autoscaling.inputs.spec.gap_codes import gaps_text
+from stowplan_autoscaling.inputs.spec.measures import measures_text
+from stowplan_autoscaling.inputs.spec.schema import reference_text
 from stowplan_operator.cli import cli
 from stowplan_operator.cli.options.full_help import ask_for_full_help
+from stowplan_operator.cli.scaling_tests.spec import ScalingTest
 from stowplan_operator.resources.node_pool import NodePool
 from stowplan_operator.resources.reference import profile_reference
-from stowplan_operator.scaling_tests.spec import ScalingTest
 
 _ENTRY_POINTS: Final = (
     "stowplan_operator.planning",

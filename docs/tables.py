@@ -5,15 +5,15 @@ from __future__ import annotations
 from collections.abc import Callable, Iterable, Sequence
 from typing import Any, Final
 
-from stowplan_autoscaling.ecosystem.clouds import CLOUDS
-from stowplan_autoscaling.ecosystem.workload_kinds import WORKLOAD_KINDS, WorkloadKind
-from stowplan_autoscaling.edits.setters import ALIASES, short_keys
-from stowplan_autoscaling.edits.setters.node_groups import SHORT_FLAGS
-from stowplan_autoscaling.fitting.queues.brokers import TRIGGER_TYPES, Broker
+from stowplan_autoscaling.cosim.edits.setters import ALIASES, short_keys
+from stowplan_autoscaling.cosim.edits.setters.node_groups import SHORT_FLAGS
+from stowplan_autoscaling.cosim.loading.changed_fields import SCHEDULER
+from stowplan_autoscaling.cosim.loading.pools.group_objects import GROUP, VERSION
+from stowplan_autoscaling.cosim.loading.schema.kinds import KINDS
+from stowplan_autoscaling.inputs.ecosystem.clouds import CLOUDS
+from stowplan_autoscaling.inputs.ecosystem.workload_kinds import WORKLOAD_KINDS, WorkloadKind
 from stowplan_autoscaling.inputs.managed_schedulers import PROVIDERS
-from stowplan_autoscaling.loading.changed_fields import SCHEDULER
-from stowplan_autoscaling.loading.pools.group_objects import GROUP, VERSION
-from stowplan_autoscaling.loading.schema.kinds import KINDS
+from stowplan_autoscaling.questions.fitting.queues.brokers import TRIGGER_TYPES, Broker
 from stowplan_autoscaling.supply.cluster_autoscaler.options import default_flags
 
 _OTHER_TARGETS: Final = (

@@ -6,11 +6,11 @@ from types import SimpleNamespace
 
 import pytest
 
-from stowplan_autoscaling.answer.change_answer import answer_of
-from stowplan_autoscaling.experiment.comparison import read_comparison
-from stowplan_autoscaling.text.markdown import markdown
+from stowplan_autoscaling.base.text.markdown import markdown
+from stowplan_autoscaling.questions.answer.change_answer import answer_of
+from stowplan_autoscaling.questions.plan.comparison import read_comparison
+from stowplan_operator.handlers.simulations.runner.summary import summary_of
 from stowplan_operator.resources.run_status import CandidateStatus
-from stowplan_operator.simulations.summary import summary_of
 from support.commands import invoke
 from support.shown_answers import PAGES, TASK_PAGES, Terminal, excerpt
 

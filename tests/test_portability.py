@@ -6,7 +6,7 @@ from types import SimpleNamespace
 import pytest
 
 from stowplan_autoscaling.experiment import LocalExecutor, compare, plan_of
-from stowplan_autoscaling.runs.executors import forking, worker
+from stowplan_autoscaling.questions.runs.executors import forking, worker
 from stowplan_operator.cli import application, cli
 from support.experiments import written
 from support.processes import python_piped

@@ -6,10 +6,10 @@ import msgspec
 import pytest
 import yaml
 
-from autoscaling.cosim.scenes import daemon_set, node
+from autoscaling.cosim.engine.scenes import daemon_set, node
 from conformance.drivers.controllers.quantity_format import format_like
-from stowplan_autoscaling.cluster.controllers.cron_job.errors import ScheduleError
-from stowplan_autoscaling.cluster.controllers.cron_job.schedule import parse_schedule
+from stowplan_autoscaling.inputs.cron.errors import ScheduleError
+from stowplan_autoscaling.inputs.cron.schedule import parse_schedule
 from stowplan_autoscaling.inputs.load import load_cluster
 from stowplan_scheduler.objects import Pod
 from stowplan_scheduler.quantity import parse_quantity

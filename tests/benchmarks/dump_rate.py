@@ -19,7 +19,7 @@ sys.path.insert(0, str(Path(__file__).resolve().parent.parent))
 from conftest import build_folder
 from integration.control_plane import ControlPlane
 from integration.scheduling_load import create_all, node, pod
-from stowplan_autoscaling.loading.schema.kinds import KINDS
+from stowplan_autoscaling.cosim.loading.schema.kinds import KINDS
 
 BUILT_IN = {"", "apps", "batch", "autoscaling", "policy", "storage.k8s.io", "resource.k8s.io", "scheduling.k8s.io"}
 LOAD = """

@@ -22,7 +22,7 @@ from support.recorded_cluster import START
 END = START + 14 * 86_400
 CONNECT = f"""
 import sys
-from stowplan_autoscaling.fitting import History
+from stowplan_autoscaling.questions.fitting import History
 from stowplan_operator.planning import Inputs
 sources = Inputs(snapshot="unused.json", prometheus_url=sys.argv[1], end={END}).connect()
 window = History(start=sources.start, end=sources.end, step=60, coarse_step=300, rate_window=180, scrape_interval=60)

@@ -17,8 +17,8 @@ from msgspec.structs import replace
 
 sys.path.insert(0, str(Path(__file__).resolve().parents[1]))  # as a program it has only its own folder on the path
 
-from stowplan_operator.bench.measure import prepared
-from stowplan_operator.bench.workloads import WORKLOADS
+from stowplan_operator.cli.benchmark.measure import prepared
+from stowplan_operator.cli.benchmark.workloads import WORKLOADS
 from stowplan_operator.garbage import relax_collector
 from stowplan_scheduler.effects import Bind, DeleteVictim, PatchPodStatus, PreBind
 from stowplan_scheduler.events import EffectDone, ObjectAdded, ObjectDeleted, ObjectUpdated

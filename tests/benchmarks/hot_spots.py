@@ -14,8 +14,8 @@ import sys
 from pathlib import Path
 from typing import TYPE_CHECKING, cast
 
-from stowplan_operator.bench.measure import place, prepared
-from stowplan_operator.bench.workloads import WORKLOADS
+from stowplan_operator.cli.benchmark.measure import place, prepared
+from stowplan_operator.cli.benchmark.workloads import WORKLOADS
 
 if TYPE_CHECKING:
     from collections.abc import Mapping

@@ -19,10 +19,11 @@ from dataclasses import dataclass
 import numpy as np
 from msgspec.structs import replace
 
+from stowplan_autoscaling.base.kernel import SECOND
 from stowplan_autoscaling.cluster.pods import FALSE, PENDING, RUNNING, TRUE, ClusterPod
-from stowplan_autoscaling.hpa.batch import BatchReconciler, Due
-from stowplan_autoscaling.hpa.controller import HorizontalController
-from stowplan_autoscaling.hpa.objects import (
+from stowplan_autoscaling.demand.hpa.batch import BatchReconciler, Due
+from stowplan_autoscaling.demand.hpa.controller import HorizontalController
+from stowplan_autoscaling.demand.hpa.objects import (
     CrossVersionObjectReference,
     HorizontalPodAutoscaler,
     HorizontalPodAutoscalerBehavior,
@@ -34,11 +35,10 @@ from stowplan_autoscaling.hpa.objects import (
     ResourceMetricSource,
     Scale,
 )
-from stowplan_autoscaling.hpa.pod_columns import PodColumns, SampleColumns
-from stowplan_autoscaling.hpa.selector_text import parse_selector
-from stowplan_autoscaling.hpa.sync import Outcome
-from stowplan_autoscaling.hpa.validation import admit
-from stowplan_autoscaling.kernel import SECOND
+from stowplan_autoscaling.demand.hpa.pod_columns import PodColumns, SampleColumns
+from stowplan_autoscaling.demand.hpa.selector_text import parse_selector
+from stowplan_autoscaling.demand.hpa.sync import Outcome
+from stowplan_autoscaling.demand.hpa.validation import admit
 from stowplan_scheduler.objects import Container, ObjectMeta, PodSpec, PodStatus, ResourceRequirements
 from stowplan_scheduler.selectors import LabelQuery
 from support.column_metrics import ColumnMetrics

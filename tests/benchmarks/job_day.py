@@ -7,9 +7,9 @@ import numpy as np
 
 from benchmarks.typical_cluster import MIB, TypicalCluster
 from benchmarks.typical_history import history_of
-from stowplan_autoscaling.fitting import Series, Signal
-from stowplan_operator.recording import Contents, write_recording
-from stowplan_operator.snapshot.writing import SnapshotResult
+from stowplan_autoscaling.questions.fitting import Series, Signal
+from stowplan_operator.sources.recording import Contents, write_recording
+from stowplan_operator.sources.snapshot.writing import SnapshotResult
 
 PIPELINES = 10
 

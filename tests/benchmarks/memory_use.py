@@ -17,8 +17,8 @@ import tracemalloc
 import numpy as np
 from msgspec.structs import replace
 
-from stowplan_operator.bench.measure import measure, place
-from stowplan_operator.bench.workloads import WORKLOADS
+from stowplan_operator.cli.benchmark.measure import measure, place
+from stowplan_operator.cli.benchmark.workloads import WORKLOADS
 from stowplan_scheduler.config import load_configuration
 from stowplan_scheduler.events import ObjectAdded
 from stowplan_scheduler.objects import Node, Pod

@@ -26,8 +26,8 @@ import numpy as np
 import yaml
 
 from benchmarks.usage_study import STEP, read
-from stowplan_autoscaling.fitting.output import timestamp
-from stowplan_autoscaling.fitting.snapshot import amount_of
+from stowplan_autoscaling.questions.fitting.output import timestamp
+from stowplan_autoscaling.questions.fitting.snapshot import amount_of
 from support.processes import CLI, environment
 from support.programs import program
 from support.prometheus import serving

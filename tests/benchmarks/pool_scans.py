@@ -12,9 +12,9 @@ import msgspec
 
 from stowplan_operator.api.call import Reply
 from stowplan_operator.api.store import ObjectStore
-from stowplan_operator.pools.controller import PoolController
-from stowplan_operator.pools.settings import PoolSettings
-from stowplan_operator.pools.view import ClusterView, LivePod
+from stowplan_operator.handlers.node_pools.engine.controller import PoolController
+from stowplan_operator.handlers.node_pools.engine.settings import PoolSettings
+from stowplan_operator.handlers.node_pools.engine.view import ClusterView, LivePod
 from stowplan_scheduler.objects import Node
 
 NODES, SCANS = 1000, 15

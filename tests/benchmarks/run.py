@@ -28,7 +28,7 @@ from benchmarks.processes import RunError  # noqa: E402
 from benchmarks.report import print_report, rate_text, write_json  # noqa: E402
 from benchmarks.results import TARGET_NODES, Results, SpeedLine, verdicts  # noqa: E402
 from benchmarks.table import FEATURES, UNPLACEABLE, Run, Table, TableError, load_table  # noqa: E402
-from stowplan_operator.bench.workloads import WORKLOADS  # noqa: E402
+from stowplan_operator.cli.benchmark.workloads import WORKLOADS  # noqa: E402
 
 FOLDER = REPOSITORY / "build/bench"
 BUSY = 0.5

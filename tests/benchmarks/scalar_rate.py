@@ -19,8 +19,8 @@ sys.path.insert(0, str(Path(__file__).resolve().parent.parent))  # as a program 
 from reference.cluster import ReferenceCluster, placed
 from reference.decide import schedule
 from reference.profile import default_profile
-from stowplan_operator.bench.measure import prepared
-from stowplan_operator.bench.workloads import WORKLOADS
+from stowplan_operator.cli.benchmark.measure import prepared
+from stowplan_operator.cli.benchmark.workloads import WORKLOADS
 from stowplan_scheduler.effects import Bind
 from stowplan_scheduler.events import EffectDone, ObjectAdded
 from stowplan_scheduler.framework.pod_info import PodInfo

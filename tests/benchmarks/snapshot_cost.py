@@ -18,8 +18,8 @@ from collections.abc import Iterator
 
 from msgspec.structs import replace
 
-from stowplan_operator.bench.measure import prepared
-from stowplan_operator.bench.workloads import plain
+from stowplan_operator.cli.benchmark.measure import prepared
+from stowplan_operator.cli.benchmark.workloads import plain
 from stowplan_scheduler.cache.node_info import NodeInfo
 from stowplan_scheduler.events import ObjectAdded, ObjectDeleted
 from stowplan_scheduler.objects import Pod

@@ -16,7 +16,7 @@ from typing import Any
 
 import numpy as np
 
-from stowplan_autoscaling.kernel import SECOND
+from stowplan_autoscaling.base.kernel import SECOND
 from stowplan_autoscaling.supply.karpenter.cluster_state import ClusterState
 from stowplan_autoscaling.supply.karpenter.disruption.controller import DisruptionController, Start, Wait
 from stowplan_autoscaling.supply.karpenter.disruption.queue import DisruptionQueue

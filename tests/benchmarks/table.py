@@ -9,7 +9,7 @@ from pathlib import Path
 import yaml
 from pydantic import BaseModel, ConfigDict, Field, ValidationError, field_validator, model_validator
 
-from stowplan_operator.bench.workloads import UPSTREAM, WORKLOADS
+from stowplan_operator.cli.benchmark.workloads import UPSTREAM, WORKLOADS
 
 TABLE = Path(__file__).resolve().parent / "workloads.yaml"
 FEATURES = ("volumes", "devices", "preemption")

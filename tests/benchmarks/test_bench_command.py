@@ -7,8 +7,8 @@ import json
 import pytest
 from click.testing import CliRunner, Result
 
-from stowplan_operator.bench.workloads import WORKLOADS
 from stowplan_operator.cli import cli
+from stowplan_operator.cli.benchmark.workloads import WORKLOADS
 
 
 def run(*args: str) -> Result:

@@ -10,14 +10,14 @@ import yaml
 from benchmarks.typical_cluster import TypicalCluster
 from benchmarks.typical_history import needed_nodes, write_simulation
 from benchmarks.typical_plan import main
-from stowplan_autoscaling.cosim.autoscalers.readers import Readers
-from stowplan_autoscaling.cosim.load.engine import LoadEngine
-from stowplan_autoscaling.fitting.output import Output
-from stowplan_autoscaling.loading.load import load_simulation
-from stowplan_autoscaling.report.curves import read_series
+from stowplan_autoscaling.cosim.engine.autoscalers.readers import Readers
+from stowplan_autoscaling.cosim.engine.load.engine import LoadEngine
+from stowplan_autoscaling.cosim.loading.load import load_simulation
+from stowplan_autoscaling.questions.fitting.output import Output
+from stowplan_autoscaling.questions.report.curves import read_series
+from stowplan_autoscaling.questions.runs.executors.cell import run_cell
+from stowplan_autoscaling.questions.runs.measuring import read_measures
 from stowplan_autoscaling.results import ServiceSample, WorkloadSample, read_summary
-from stowplan_autoscaling.runs.executors.cell import run_cell
-from stowplan_autoscaling.runs.measuring import read_measures
 from stowplan_autoscaling.supply.karpenter.budget_limits import BudgetLimits
 from stowplan_autoscaling.supply.karpenter.disruption.simulation import Scene
 from support.prometheus import program

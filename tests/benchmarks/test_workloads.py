@@ -8,8 +8,8 @@ from pathlib import Path
 import pytest
 
 from benchmarks.scalar_rate import compare
-from stowplan_operator.bench.measure import measure
-from stowplan_operator.bench.workloads import UPSTREAM, WORKLOADS
+from stowplan_operator.cli.benchmark.measure import measure
+from stowplan_operator.cli.benchmark.workloads import UPSTREAM, WORKLOADS
 from stowplan_scheduler.objects import Pod
 from stowplan_scheduler.resources import Resource
 

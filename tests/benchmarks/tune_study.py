@@ -18,7 +18,7 @@ from pathlib import Path
 import requests
 
 from conformance.differential import program_path
-from stowplan_autoscaling.fitting.snapshot import amount_of
+from stowplan_autoscaling.questions.fitting.snapshot import amount_of
 from support import recorded_day
 from support.processes import CLI, environment
 from support.prometheus import serving

@@ -18,7 +18,7 @@ from typing import Any
 
 import numpy as np
 
-from stowplan_autoscaling.fitting.output import timestamp
+from stowplan_autoscaling.questions.fitting.output import timestamp
 
 Object = dict[str, Any]
 

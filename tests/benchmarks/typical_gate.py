@@ -36,10 +36,10 @@ GATE = """
 import os, sys
 from dataclasses import replace
 from pathlib import Path
-from stowplan_operator.recording import Recording
-from stowplan_operator.simulations import live
-from stowplan_operator.simulations.__main__ import run_limited
-from stowplan_operator.simulations.messages import Live, Request, Trial
+from stowplan_operator.sources.recording import Recording
+from stowplan_operator.handlers.simulations.runner import live
+from stowplan_operator.handlers.simulations.runner.__main__ import run_limited
+from stowplan_operator.handlers.simulations.runner.messages import Live, Request, Trial
 
 folder, url = Path(sys.argv[1]), sys.argv[2]
 start, end, seconds, memory, is_review, days = map(int, sys.argv[3:])

@@ -11,8 +11,8 @@ from pathlib import Path
 import numpy as np
 
 from benchmarks.typical_cluster import LONG_AGO, MIB, MIDNIGHT, MINUTES, SIDECAR, TypicalCluster, Workload, packed
-from stowplan_autoscaling.fitting import Change, History, Series, Settings, Signal, fit, write_directory
-from stowplan_autoscaling.fitting.history import multiples
+from stowplan_autoscaling.questions.fitting import Change, History, Series, Settings, Signal, fit, write_directory
+from stowplan_autoscaling.questions.fitting.history import multiples
 
 
 def write_simulation(cluster: TypicalCluster, folder: Path, change: list[dict] | None = None) -> str:

@@ -38,7 +38,7 @@ from benchmarks.run_turns import ROOT, compile_tree, export, take_turns
 from benchmarks.typical_cluster import TypicalCluster, aws_catalog
 from benchmarks.typical_history import write_open_metrics, write_simulation
 from benchmarks.typical_recording import write_quiet_day
-from stowplan_autoscaling.fitting.output import timestamp
+from stowplan_autoscaling.questions.fitting.output import timestamp
 from support.prometheus import serving
 
 JOBS_A_DAY = 20_000

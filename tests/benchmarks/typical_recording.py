@@ -7,14 +7,14 @@ import numpy as np
 
 from benchmarks.typical_cluster import MIB, MIDNIGHT, SIDECAR
 from benchmarks.typical_history import history_of, repeating
-from stowplan_autoscaling.experiment.peak.levels import STEP, TWO_WEEKS, WEEK
-from stowplan_autoscaling.fitting import History, Series, Signal
-from stowplan_autoscaling.fitting.history import multiples
-from stowplan_autoscaling.fitting.lookback.reducing import LongHistory
-from stowplan_autoscaling.tuning.usage import DAY
-from stowplan_operator.prometheus.lookback import HOUR, rate_step
-from stowplan_operator.recording import Contents, Days, Usage, write_recording
-from stowplan_operator.snapshot.writing import SnapshotResult
+from stowplan_autoscaling.questions.fitting import History, Series, Signal
+from stowplan_autoscaling.questions.fitting.history import multiples
+from stowplan_autoscaling.questions.fitting.lookback.reducing import LongHistory
+from stowplan_autoscaling.questions.plan.peak.levels import STEP, TWO_WEEKS, WEEK
+from stowplan_autoscaling.questions.tune.usage import DAY
+from stowplan_operator.sources.prometheus.lookback import HOUR, rate_step
+from stowplan_operator.sources.recording import Contents, Days, Usage, write_recording
+from stowplan_operator.sources.snapshot.writing import SnapshotResult
 
 RATE_WINDOW = 300
 BUSIER = 1.3

@@ -13,9 +13,9 @@ from collections import defaultdict
 
 import numpy as np
 
+from stowplan_autoscaling.questions.tune.sizing import needed
+from stowplan_autoscaling.questions.tune.usage import cpu_use, memory_use
 from stowplan_autoscaling.tuning import Rules
-from stowplan_autoscaling.tuning.sizing import needed
-from stowplan_autoscaling.tuning.usage import cpu_use, memory_use
 
 STEP, DAY, SEEN = 300, 288, 7 * 288
 HELD_OUT = slice(1, None, 2)

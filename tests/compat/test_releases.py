@@ -21,20 +21,20 @@ import pytest
 import yaml
 from click.testing import CliRunner
 
-from stowplan_autoscaling.answer.change_answer import answer_of, headline_of
+from stowplan_autoscaling.base.text.markdown import markdown
+from stowplan_autoscaling.cosim.results.findings.wording import as_predicted
+from stowplan_autoscaling.cosim.results.survey import SYMPTOMS_FILE
 from stowplan_autoscaling.drills import DrillReport
 from stowplan_autoscaling.experiment import read_comparison
-from stowplan_autoscaling.judge.today.merging import one_for_each_object
+from stowplan_autoscaling.questions.answer.change_answer import answer_of, headline_of
+from stowplan_autoscaling.questions.judge.today.merging import one_for_each_object
+from stowplan_autoscaling.questions.runs.measuring import Measures
 from stowplan_autoscaling.report import write_report
 from stowplan_autoscaling.resources import load_simulation
 from stowplan_autoscaling.results import RunReport, read_summary
-from stowplan_autoscaling.results.findings.wording import as_predicted
-from stowplan_autoscaling.results.survey import SYMPTOMS_FILE
-from stowplan_autoscaling.runs.measuring import Measures
-from stowplan_autoscaling.text.markdown import markdown
 from stowplan_autoscaling.tuning import TuningReport
 from stowplan_operator.cli import cli
-from stowplan_operator.simulations.summary import summary_of
+from stowplan_operator.handlers.simulations.runner.summary import summary_of
 
 pytestmark = pytest.mark.shares_runs
 

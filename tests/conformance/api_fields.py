@@ -1,6 +1,6 @@
 """Writes the table of the API's fields that objects of a Simulation are checked with, from the pinned client's models.
 
-    python tests/conformance/api_fields.py  # writes autoscaling/stowplan_autoscaling/loading/validation/api_fields.json
+    python tests/conformance/api_fields.py  # writes cosim/loading/validation/api_fields.json
 
 `make crds` does it. A line is a type: its fields, each with its type, or that of what is in a list of it; "" for texts,
 numbers, and mappings. The client is generated from the definitions of the Kubernetes release whose
@@ -17,7 +17,7 @@ from typing import Any, Final
 
 from kubernetes import client
 
-TABLE: Final = Path(__file__).parents[2] / "autoscaling/stowplan_autoscaling/loading/validation/api_fields.json"
+TABLE: Final = Path(__file__).parents[2] / "autoscaling/stowplan_autoscaling/cosim/loading/validation/api_fields.json"
 ROOTS: Final = (
     "V1CronJob",
     "V1DaemonSet",

@@ -15,16 +15,16 @@ import pytest
 from hypothesis import HealthCheck, given, settings
 from hypothesis import strategies as st
 
-from stowplan_autoscaling.cluster.controllers.cron_job.errors import ScheduleError
-from stowplan_autoscaling.cluster.controllers.cron_job.schedule import parse_schedule
-from stowplan_autoscaling.demand.recorded import ReadOptions, read_recording
-from stowplan_autoscaling.hpa.selector_text import parse_selector
+from stowplan_autoscaling.demand.hpa.selector_text import parse_selector
+from stowplan_autoscaling.demand.load.recorded import ReadOptions, read_recording
 from stowplan_autoscaling.inputs import InputError
+from stowplan_autoscaling.inputs.cron.errors import ScheduleError
+from stowplan_autoscaling.inputs.cron.schedule import parse_schedule
 from stowplan_autoscaling.inputs.formats.yaml_reader import read_yaml
 from stowplan_autoscaling.inputs.load import load_cluster
+from stowplan_autoscaling.inputs.prices.catalog_csv import read_csv_catalog
+from stowplan_autoscaling.inputs.prices.reader import read_price_book
 from stowplan_autoscaling.inputs.scheduler_files import configuration_text
-from stowplan_autoscaling.prices.catalog_csv import read_csv_catalog
-from stowplan_autoscaling.prices.reader import read_price_book
 from stowplan_operator.resources.profile_files import read_documents
 from stowplan_scheduler.config import ConfigurationError, load_configuration_text
 from stowplan_scheduler.config.gotext import parse_duration

@@ -10,11 +10,11 @@ import pytest
 import yaml
 
 from gitops.helm import DEPLOY, REPOSITORY
-from stowplan_autoscaling.edits.component import components_of
-from stowplan_autoscaling.edits.edit import ObjectEdit
-from stowplan_autoscaling.edits.fields import with_field
-from stowplan_autoscaling.edits.folders import replace_components
-from stowplan_autoscaling.edits.helm_releases import releases_file
+from stowplan_autoscaling.cosim.edits.edit import ObjectEdit
+from stowplan_autoscaling.questions.patches.component import components_of
+from stowplan_autoscaling.questions.patches.fields import with_field
+from stowplan_autoscaling.questions.patches.folders import replace_components
+from stowplan_autoscaling.questions.patches.helm_releases import releases_file
 from support.programs import program
 from support.tuning import deployment
 
@@ -49,8 +49,8 @@ if sys.argv[1] == "plan":
     print("The check.", open(options["--base"]).read(), "becomes", open(options["--file"]).read())
     print("Arguments:", *sys.argv[2:])
     sys.exit(int(os.environ["CHECK"]))
-from stowplan_autoscaling.edits.component import Components
-from stowplan_autoscaling.edits.folders import files_of
+from stowplan_autoscaling.questions.patches.component import Components
+from stowplan_autoscaling.questions.patches.folders import files_of
 from stowplan_operator.cli.merge_into import checked_targets, log_merge, merge_advice
 assert sys.argv[1:3] == ["report", "nightly"] and "--min-history" not in options
 shutil.copytree(os.environ["ADVICE"], options["--results"])

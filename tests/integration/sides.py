@@ -15,6 +15,7 @@ from autoscaling.cluster.small_world import START, World
 from integration.kube_api import Answer, KubeApi, Manifest, path_of, sure
 from integration.manifests import quota, simple_pod
 from integration.versions import RELEASE
+from stowplan_autoscaling.base.kernel import SECOND
 from stowplan_autoscaling.cluster.admission import Admission
 from stowplan_autoscaling.cluster.controllers.deployment import DeploymentController
 from stowplan_autoscaling.cluster.controllers.disruption import DisruptionController
@@ -29,9 +30,8 @@ from stowplan_autoscaling.cluster.errors import (
     TooManyRequestsError,
 )
 from stowplan_autoscaling.cluster.eviction import EvictionRefusedError, evict
+from stowplan_autoscaling.cosim.loading.typed import TYPES
 from stowplan_autoscaling.inputs.decode import KINDS
-from stowplan_autoscaling.kernel import SECOND
-from stowplan_autoscaling.loading.typed import TYPES
 from stowplan_scheduler.objects import Node, ObjectMeta
 from stowplan_scheduler.timestamps import format_time
 from stowplan_scheduler.versions import KubernetesVersion

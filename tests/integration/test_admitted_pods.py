@@ -5,12 +5,12 @@ import json
 import pytest
 import yaml
 
-from autoscaling.cosim.scenes import daemon_set, deployment, stateful_set
+from autoscaling.cosim.engine.scenes import daemon_set, deployment, stateful_set
 from integration.control_plane import API_SERVER, CONTROLLER_MANAGER, SCHEDULER, ControlPlane
 from integration.kubectl import Kubectl
 from integration.scheduling_load import create_all, node
 from live.peers import Peers
-from stowplan_autoscaling.loading.load import load_simulation
+from stowplan_autoscaling.cosim.loading.load import load_simulation
 from support.admitted_pods import TAINT, merged, spread
 from support.commands import invoke
 

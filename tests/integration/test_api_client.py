@@ -15,12 +15,12 @@ import pytest
 from integration.api_support import account, kubeconfig, new_namespace, run, until
 from integration.control_plane import API_SERVER, HOST, ControlPlane
 from integration.versions import IS_REFERENCE, TAG
-from stowplan_autoscaling.loading.schema.kinds import ObjectKind
+from stowplan_autoscaling.cosim.loading.schema.kinds import ObjectKind
 from stowplan_operator.api.call import Call
 from stowplan_operator.api.client import ApiClient, Stream
 from stowplan_operator.api.connection import load_connection
 from stowplan_operator.api.errors import ApiError, UnauthorizedError, UnreachableError
-from stowplan_operator.snapshot.listing import Lister, SnapshotError
+from stowplan_operator.sources.snapshot.listing import Lister, SnapshotError
 from stowplan_scheduler import __version__
 from support.certificates import self_signed
 

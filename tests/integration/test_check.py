@@ -18,11 +18,11 @@ from integration.kube_api import sure
 from stowplan_operator.api.call import Reply
 from stowplan_operator.api.client import ApiClient
 from stowplan_operator.api.connection import load_connection
-from stowplan_operator.scaling_tests.cluster import MANAGER, ChangeError
-from stowplan_operator.scaling_tests.diagnosis import diagnose
-from stowplan_operator.scaling_tests.dry_run import check_changes
-from stowplan_operator.scaling_tests.ownership import MARK, Run
-from stowplan_operator.scaling_tests.spec import ScalingTest
+from stowplan_operator.cli.scaling_tests.cluster import MANAGER, ChangeError
+from stowplan_operator.cli.scaling_tests.diagnosis import diagnose
+from stowplan_operator.cli.scaling_tests.dry_run import check_changes
+from stowplan_operator.cli.scaling_tests.ownership import MARK, Run
+from stowplan_operator.cli.scaling_tests.spec import ScalingTest
 from support.commands import invoke
 from support.processes import CLI, environment
 from support.prometheus import free_port, serving

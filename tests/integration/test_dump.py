@@ -7,7 +7,7 @@ from pathlib import Path
 
 import pytest
 
-from autoscaling.cosim.scenes import daemon_set, deployment, hpa, play, scene, stateful_set, steps, visits
+from autoscaling.cosim.engine.scenes import daemon_set, deployment, hpa, play, scene, stateful_set, steps, visits
 from integration.control_plane import CONTROLLER_MANAGER, SCHEDULER, ControlPlane
 from integration.scheduling_load import create_all, node
 from live.peers import Peers

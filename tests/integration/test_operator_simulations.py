@@ -42,8 +42,8 @@ from stowplan_operator.handlers.observed import observed
 from stowplan_operator.handlers.simulations.report_store import Sections
 from stowplan_operator.handlers.simulations.reports import Reports
 from stowplan_operator.handlers.simulations.rights import SIMULATION_JOBS, SIMULATION_LIVE
-from stowplan_operator.simulations.__main__ import _send_progress
-from stowplan_operator.simulations.messages import decode_request
+from stowplan_operator.handlers.simulations.runner.__main__ import _send_progress
+from stowplan_operator.handlers.simulations.runner.messages import decode_request
 from support import recorded_cluster
 from support.dask_cluster import DaskCluster
 from support.prometheus import serving

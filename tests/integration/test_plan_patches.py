@@ -11,9 +11,9 @@ import yaml
 from integration.control_plane import ControlPlane
 from integration.kube_api import path_of, sure
 from integration.kubectl import Kubectl, KubectlError
+from stowplan_autoscaling.cosim.edits.setters import set_key
+from stowplan_autoscaling.cosim.loading.changed_fields import changed_fields
 from stowplan_autoscaling.drills import Settings
-from stowplan_autoscaling.edits.setters import set_key
-from stowplan_autoscaling.loading.changed_fields import changed_fields
 from stowplan_operator.planning import drill
 from stowplan_operator.planning.proposal.overrides.assignments import alternatives_of
 from stowplan_operator.planning.proposal.overrides.merging import strategically_merged

@@ -8,8 +8,8 @@ import pytest
 import yaml
 from click.testing import CliRunner
 
-from autoscaling.cosim.scenes import daemon_set, deployment, hpa, play, stateful_set
-from autoscaling.pools.objects import node_class, node_pool
+from autoscaling.cosim.engine.scenes import daemon_set, deployment, hpa, play, stateful_set
+from autoscaling.cosim.loading.pools.objects import node_class, node_pool
 from gitops.definitions import wait_established
 from integration.accounts import kubeconfig_of
 from integration.control_plane import CONTROLLER_MANAGER, SCHEDULER, ControlPlane, free_ports
@@ -19,8 +19,8 @@ from integration.operator_bench import until
 from integration.scheduling_load import create_all, node
 from live.peers import Peers
 from stowplan_operator.cli import cli
-from stowplan_operator.snapshot import listing
-from stowplan_operator.snapshot.writing import OPENING
+from stowplan_operator.sources.snapshot import listing
+from stowplan_operator.sources.snapshot.writing import OPENING
 
 pytestmark = [pytest.mark.rig, pytest.mark.slow]
 

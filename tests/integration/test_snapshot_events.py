@@ -7,7 +7,7 @@ from pathlib import Path
 import pytest
 import yaml
 
-from autoscaling.cosim.scenes import daemon_set, deployment, hpa
+from autoscaling.cosim.engine.scenes import daemon_set, deployment, hpa
 from integration.accounts import kubeconfig_of
 from integration.control_plane import CONTROLLER_MANAGER, SCHEDULER, ControlPlane
 from integration.kubectl import Kubectl

@@ -12,9 +12,9 @@ from integration.crds import schemaless
 from integration.kubectl import Kubectl
 from integration.operator_bench import until
 from integration.scheduling_load import create_all, node
-from stowplan_autoscaling.loading.schedulers.running import running_schedulers
-from stowplan_operator.simulations.live import live_sources
-from stowplan_operator.simulations.messages import Live
+from stowplan_autoscaling.cosim.loading.schedulers.running import running_schedulers
+from stowplan_operator.handlers.simulations.runner.live import live_sources
+from stowplan_operator.handlers.simulations.runner.messages import Live
 from support.provider_settings import aks, openshift, packing
 
 pytestmark = [pytest.mark.rig, pytest.mark.slow]

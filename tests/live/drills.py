@@ -28,7 +28,7 @@ from live.peers import Peers
 from live.prediction import manifests, write_catalogue
 from live.run import REPOSITORY, fresh, show
 from stowplan_autoscaling.drills import DrillResult, Rehearsal, Settings
-from stowplan_autoscaling.drills.runs import Runs
+from stowplan_autoscaling.questions.drill.runs import Runs
 
 READY_AFTER = 20
 TOLERANCE = 0.2

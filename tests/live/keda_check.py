@@ -24,12 +24,12 @@ from integration.control_plane import HOST, ControlPlane
 from integration.kube_api import sure
 from integration.kubectl import Kubectl
 from live.peers import make_certificates
-from stowplan_autoscaling.hpa.objects import HorizontalPodAutoscalerSpec
-from stowplan_autoscaling.keda.fallback import TriggerReading
-from stowplan_autoscaling.keda.objects import NAME_LABEL, PAUSE_REPLICAS
-from stowplan_autoscaling.keda.operator import Keda
-from stowplan_autoscaling.keda.validation import decode_scaled_object
-from stowplan_autoscaling.kernel import SECOND
+from stowplan_autoscaling.base.kernel import SECOND
+from stowplan_autoscaling.demand.hpa.objects import HorizontalPodAutoscalerSpec
+from stowplan_autoscaling.demand.keda.fallback import TriggerReading
+from stowplan_autoscaling.demand.keda.objects import NAME_LABEL, PAUSE_REPLICAS
+from stowplan_autoscaling.demand.keda.operator import Keda
+from stowplan_autoscaling.demand.keda.validation import decode_scaled_object
 from stowplan_scheduler.objects import LabelSelector
 from support.prometheus import free_port
 

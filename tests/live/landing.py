@@ -18,7 +18,7 @@ from tempfile import TemporaryDirectory
 from conftest import build_folder
 from integration.control_plane import API_SERVER, CONTROLLER_MANAGER, SCHEDULER, ControlPlane
 from integration.kube_api import path_of, sure
-from stowplan_autoscaling.fitting.snapshot import amount_of
+from stowplan_autoscaling.questions.fitting.snapshot import amount_of
 from support.drill_clusters import ZONE
 from support.landing_clusters import configuration, default_spread, no_image_locality, packed_gpus
 from support.priced_clusters import candidates, plan

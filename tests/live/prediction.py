@@ -12,7 +12,7 @@ from typing import Any, Final
 import msgspec
 import yaml
 
-from stowplan_autoscaling.demand.simkube import VERSION
+from stowplan_autoscaling.demand.load.simkube import VERSION
 from stowplan_autoscaling.supply.karpenter.instance_types import InstanceType
 from stowplan_autoscaling.supply.karpenter.labels import ARCH, OS
 from stowplan_scheduler.quantity import NANOS

@@ -10,9 +10,9 @@ import pytest
 from live import hpa_step, karpenter_pods
 from live.comparison import Step
 from live.prediction import SCENARIOS, manifests, write_catalogue, write_scale_in
-from stowplan_autoscaling.demand.simkube import ObjectKey, read_trace
-from stowplan_autoscaling.kernel import SECOND
-from stowplan_autoscaling.prices.catalog import read_catalog
+from stowplan_autoscaling.base.kernel import SECOND
+from stowplan_autoscaling.demand.load.simkube import ObjectKey, read_trace
+from stowplan_autoscaling.inputs.prices.catalog import read_catalog
 from stowplan_autoscaling.resources import LoadedSimulation, load_simulation
 from support.kwok_catalogue import CPU_LABEL, kwok_instance_types
 

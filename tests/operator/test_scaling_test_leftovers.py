@@ -2,8 +2,8 @@
 
 import pytest
 
-from stowplan_operator.scaling_tests.cluster import MANAGER
-from stowplan_operator.scaling_tests.leftovers import Touched
+from stowplan_operator.cli.scaling_tests.cluster import MANAGER
+from stowplan_operator.cli.scaling_tests.leftovers import Touched
 
 CPU, MEMORY = {"f:cpu": {}}, {"f:memory": {}}
 

@@ -5,10 +5,10 @@ from functools import partial
 import pytest
 import requests
 
-from stowplan_operator.prometheus import PrometheusError, QueryError
-from stowplan_operator.scaling_tests.running import Surroundings, run_steps
-from stowplan_operator.scaling_tests.scrapes import Scrapes
-from stowplan_operator.scaling_tests.spec import ScalingTest
+from stowplan_operator.cli.scaling_tests.running import Surroundings, run_steps
+from stowplan_operator.cli.scaling_tests.scrapes import Scrapes
+from stowplan_operator.cli.scaling_tests.spec import ScalingTest
+from stowplan_operator.sources.prometheus import PrometheusError, QueryError
 from support.prometheus import PROMETHEUS, VICTORIA, serving
 
 pytestmark = pytest.mark.slow

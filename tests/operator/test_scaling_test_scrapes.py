@@ -10,11 +10,11 @@ from types import SimpleNamespace
 
 import pytest
 
-from stowplan_operator.prometheus import Client, PrometheusError
-from stowplan_operator.prometheus.endpoint import Credentials, direct_endpoint
-from stowplan_operator.scaling_tests.scrapes import Scrapes
-from stowplan_operator.scaling_tests.selectors import missing_matchers, selectors_of, with_ranges_cut
-from stowplan_operator.scaling_tests.spec import Expectation
+from stowplan_operator.cli.scaling_tests.scrapes import Scrapes
+from stowplan_operator.cli.scaling_tests.selectors import missing_matchers, selectors_of, with_ranges_cut
+from stowplan_operator.cli.scaling_tests.spec import Expectation
+from stowplan_operator.sources.prometheus import Client, PrometheusError
+from stowplan_operator.sources.prometheus.endpoint import Credentials, direct_endpoint
 from support.prometheus import serving
 
 

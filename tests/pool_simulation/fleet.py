@@ -4,7 +4,7 @@ from dataclasses import replace
 
 from pool_simulation.untidy import MINUTE, UntidyWorld
 from pool_simulation.world import TARGET
-from stowplan_operator.pools.settings import AllowedTarget
+from stowplan_operator.handlers.node_pools.engine.settings import AllowedTarget
 from stowplan_scheduler.timestamps import format_time
 
 CLUSTER_NAME = "cluster.x-k8s.io/cluster-name"

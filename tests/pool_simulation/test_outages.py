@@ -7,8 +7,8 @@ import pytest
 from pool_simulation.fleet import full, replicas
 from pool_simulation.untidy import HOUR, MINUTE, UntidyWorld
 from pool_simulation.world import SECOND, TARGET
-from stowplan_operator.pools.report import API_ERROR, PoolError
-from stowplan_operator.pools.settings import AllowedTarget
+from stowplan_operator.handlers.node_pools.engine.report import API_ERROR, PoolError
+from stowplan_operator.handlers.node_pools.engine.settings import AllowedTarget
 
 
 def away(world, seconds, status=503):

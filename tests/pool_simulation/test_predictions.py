@@ -2,11 +2,11 @@
 
 import pytest
 
-from autoscaling.cosim.scenes import play
+from autoscaling.cosim.engine.scenes import play
 from pool_simulation.untidy import MAINTENANCE, MINUTE, TYPE, ZONE, ZONES, UntidyWorld
 from pool_simulation.world import AMOUNTS, DO_NOT_DISRUPT
+from stowplan_autoscaling.cosim.loading.schedulers.running import with_snapshot_data
 from stowplan_autoscaling.inputs import InputError
-from stowplan_autoscaling.loading.schedulers.running import with_snapshot_data
 
 SSD = {"disk": "ssd"}
 PLAIN = {"labels": {TYPE: "m"}}

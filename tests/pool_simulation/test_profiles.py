@@ -3,8 +3,8 @@
 import pytest
 
 from pool_simulation.untidy import GPU, MINUTE, UntidyWorld
+from stowplan_operator.handlers.node_pools.engine.workers import LiveProfiles
 from stowplan_operator.handlers.profiles.compiling import ProfileCompiler
-from stowplan_operator.pools.workers import LiveProfiles
 from worker_simulation.breaking import Breaking
 
 BATCH = {"tier": "batch"}

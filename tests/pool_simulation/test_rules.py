@@ -7,9 +7,9 @@ from dataclasses import replace
 import pytest
 
 from pool_simulation.world import AMOUNTS, DELETE_MACHINE, DO_NOT_DISRUPT, SETTINGS, TARGET, World
+from stowplan_operator.handlers.node_pools.engine.settings import AllowedTarget, PoolSettings
 from stowplan_operator.handlers.node_pools.status import pool_status
 from stowplan_operator.handlers.observed import observed
-from stowplan_operator.pools.settings import AllowedTarget, PoolSettings
 from stowplan_operator.resources.node_pool import NodePoolStatus
 
 both_modes = pytest.mark.parametrize("mode", ["Kwok", "Scale"])

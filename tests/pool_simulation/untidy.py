@@ -7,8 +7,8 @@ from itertools import cycle
 
 from pool_simulation.world import AMOUNTS, READY, SECOND, SETTINGS, World
 from stowplan_autoscaling.supply.own_pools.profiles import NOT_BINDING
+from stowplan_operator.handlers.node_pools.engine.workers import LiveProfiles
 from stowplan_operator.handlers.profiles.compiling import ProfileCompiler
-from stowplan_operator.pools.workers import LiveProfiles
 
 ZONE, TYPE, GPU = "topology.kubernetes.io/zone", "node.kubernetes.io/instance-type", "nvidia.com/gpu"
 ZONES = ["a", "b", "c"]

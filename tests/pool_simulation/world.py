@@ -17,10 +17,10 @@ import msgspec
 
 from stowplan_operator.api.call import Reply
 from stowplan_operator.api.store import ObjectStore
-from stowplan_operator.pools.controller import PoolController
-from stowplan_operator.pools.settings import AllowedTarget, PoolSettings
-from stowplan_operator.pools.view import KINDS, ClusterView
-from stowplan_operator.pools.workers import NO_PROFILES
+from stowplan_operator.handlers.node_pools.engine.controller import PoolController
+from stowplan_operator.handlers.node_pools.engine.settings import AllowedTarget, PoolSettings
+from stowplan_operator.handlers.node_pools.engine.view import KINDS, ClusterView
+from stowplan_operator.handlers.node_pools.engine.workers import NO_PROFILES
 from stowplan_scheduler.timestamps import format_time
 
 SECOND = 10**9

@@ -5,14 +5,14 @@ from __future__ import annotations
 import subprocess
 import sys
 
-from stowplan_operator.bench.workloads import WORKLOADS
+from stowplan_operator.cli.benchmark.workloads import WORKLOADS
 
 # The collector counts the garbage of a whole process. In pytest's process that includes what other tests left behind,
 # such as the tasks of a closed Dask client, so the count is taken in a new one.
 COUNT_GARBAGE = """
 import gc
-from stowplan_operator.bench.measure import place, prepared
-from stowplan_operator.bench.workloads import WORKLOADS
+from stowplan_operator.cli.benchmark.measure import place, prepared
+from stowplan_operator.cli.benchmark.workloads import WORKLOADS
 from stowplan_scheduler import scheduler as core
 from stowplan_scheduler.framework.memo import Memo
 

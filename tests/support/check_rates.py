@@ -12,14 +12,14 @@ import sys
 from collections import defaultdict
 from statistics import median
 
+from stowplan_autoscaling.cosim.loading.manifests import Files
+from stowplan_autoscaling.cosim.loading.pools.catalogs import catalog_of
 from stowplan_autoscaling.inputs.errors import FieldError, InputError
-from stowplan_autoscaling.loading.manifests import Files
-from stowplan_autoscaling.loading.pools.catalogs import catalog_of
-from stowplan_autoscaling.prices.generic import estimated_price
-from stowplan_autoscaling.prices.hardware import gpu_traits
-from stowplan_autoscaling.prices.rates import cloud_rates, family_of_type
-from stowplan_autoscaling.prices.reservations import PODS, capacity_of
-from stowplan_autoscaling.spec.simulation import SimulationSpec
+from stowplan_autoscaling.inputs.prices.generic import estimated_price
+from stowplan_autoscaling.inputs.prices.hardware import gpu_traits
+from stowplan_autoscaling.inputs.prices.rates import cloud_rates, family_of_type
+from stowplan_autoscaling.inputs.prices.reservations import PODS, capacity_of
+from stowplan_autoscaling.inputs.spec.simulation import SimulationSpec
 from stowplan_scheduler.quantity import NANOS
 
 TOLERANCE = 0.1

@@ -3,9 +3,9 @@
 from collections.abc import Mapping, Sequence
 
 from stowplan_autoscaling.cluster.pods import ClusterPod
-from stowplan_autoscaling.hpa.metrics import MetricsError, PodMetric
-from stowplan_autoscaling.hpa.objects import CrossVersionObjectReference
-from stowplan_autoscaling.hpa.pod_columns import PodColumns, SampleColumns
+from stowplan_autoscaling.demand.hpa.metrics import MetricsError, PodMetric
+from stowplan_autoscaling.demand.hpa.objects import CrossVersionObjectReference
+from stowplan_autoscaling.demand.hpa.pod_columns import PodColumns, SampleColumns
 from stowplan_scheduler.objects import LabelSelector
 from stowplan_scheduler.selectors import LabelQuery
 

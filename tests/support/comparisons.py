@@ -5,11 +5,10 @@ from __future__ import annotations
 from collections.abc import Mapping, Sequence
 from pathlib import Path
 
-from stowplan_autoscaling.judge.verdicts.statistics import BOOTSTRAP_SEED, RESAMPLES, band, paired, quantile
-from stowplan_autoscaling.results import RunReport
-from stowplan_autoscaling.results.backtest import Backtest, BacktestCurve, BacktestFigure
-from stowplan_autoscaling.runs.measures.run_tables import Held, read_rows
-from stowplan_autoscaling.runs.storage.comparison import (
+from stowplan_autoscaling.cosim.results.backtest import Backtest, BacktestCurve, BacktestFigure
+from stowplan_autoscaling.questions.judge.verdicts.statistics import BOOTSTRAP_SEED, RESAMPLES, band, paired, quantile
+from stowplan_autoscaling.questions.runs.measures.run_tables import Held, read_rows
+from stowplan_autoscaling.questions.runs.storage.comparison import (
     SCHEMA,
     Better,
     CandidateReport,
@@ -26,6 +25,7 @@ from stowplan_autoscaling.runs.storage.comparison import (
     SettingReport,
     VerdictReport,
 )
+from stowplan_autoscaling.results import RunReport
 
 from .run_folders import Plan, write_run
 

@@ -4,9 +4,9 @@ import json
 from copy import deepcopy
 
 from stowplan_autoscaling.experiment import plan_of
-from stowplan_autoscaling.fitting import Change, Settings, fit, write_directory
-from stowplan_autoscaling.judge.confidence.coverage import changes_of, coverage_of
-from stowplan_operator.snapshot.redaction import redact
+from stowplan_autoscaling.questions.fitting import Change, Settings, fit, write_directory
+from stowplan_autoscaling.questions.judge.confidence.coverage import changes_of, coverage_of
+from stowplan_operator.sources.snapshot.redaction import redact
 
 
 def manifest_of(cluster, kind, name, edits=()):

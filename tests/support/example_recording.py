@@ -15,7 +15,7 @@ import numpy as np
 
 from stowplan_operator.planning import Inputs
 from stowplan_operator.planning.recorder import record
-from stowplan_operator.recording import write_recording
+from stowplan_operator.sources.recording import write_recording
 from support import example_jobs, example_mailer
 from support import recorded_day as days
 from support.prometheus import serving

@@ -1,9 +1,9 @@
 """One fault in a small cluster, without the other runs of a rehearsal."""
 
-from stowplan_autoscaling.drills.judging import judged
-from stowplan_autoscaling.loading.load import load_simulation
+from stowplan_autoscaling.cosim.loading.load import load_simulation
+from stowplan_autoscaling.questions.drill.judging import judged
+from stowplan_autoscaling.questions.runs.executors.cell import run_cell
 from stowplan_autoscaling.results import read_summary
-from stowplan_autoscaling.runs.executors.cell import run_cell
 from support.eks_dump import workload
 
 

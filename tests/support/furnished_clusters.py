@@ -7,7 +7,7 @@ from functools import lru_cache
 
 from benchmarks.typical_cluster import HOST, TIER, ZONE, ZONES, made
 from benchmarks.typical_history import history_of
-from stowplan_autoscaling.loading.owners import template_in
+from stowplan_autoscaling.cosim.loading.owners import template_in
 from support.varied_clusters import SHAPES, VariedCluster
 
 NAMESPACE, DRIVER, DEVICES = "guests", "disk.example.com", "card.example.com"

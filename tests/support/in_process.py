@@ -9,8 +9,8 @@ from stowplan_autoscaling.experiment import (
     Cell,
     Done,
 )
-from stowplan_autoscaling.runs.executors.cell import run_cell
-from stowplan_autoscaling.runs.executors.executor import Listener, Load
+from stowplan_autoscaling.questions.runs.executors.cell import run_cell
+from stowplan_autoscaling.questions.runs.executors.executor import Listener, Load
 
 
 class InProcess:

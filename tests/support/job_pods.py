@@ -2,9 +2,9 @@
 
 import json
 
-from stowplan_autoscaling.cosim.run import run
+from stowplan_autoscaling.cosim.engine.run import run
+from stowplan_autoscaling.cosim.loading.load import load_simulation
 from stowplan_autoscaling.experiment import LocalExecutor, compare, plan_of
-from stowplan_autoscaling.loading.load import load_simulation
 from stowplan_autoscaling.results import MemorySink
 
 from .simulations import write

@@ -4,11 +4,11 @@ import json
 
 import numpy as np
 
-from stowplan_autoscaling.fitting import History, Series, Signal
-from stowplan_autoscaling.fitting.lookback.reducing import LongHistory
-from stowplan_operator.recording import Contents, write_recording
-from stowplan_operator.recording.contents import Days, Usage
+from stowplan_autoscaling.questions.fitting import History, Series, Signal
+from stowplan_autoscaling.questions.fitting.lookback.reducing import LongHistory
 from stowplan_operator.snapshot import SnapshotResult
+from stowplan_operator.sources.recording import Contents, write_recording
+from stowplan_operator.sources.recording.contents import Days, Usage
 
 from .recorded_cluster import NAMESPACE, START, Life, RecordedCluster, container
 

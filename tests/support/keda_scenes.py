@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from typing import Any
 
-from autoscaling.cosim.scenes import scene
+from autoscaling.cosim.engine.scenes import scene
 
 
 def keda(kind, trigger, **spec):

@@ -1,6 +1,6 @@
 """A workload and a budget that can keep nodes from being removed."""
 
-from autoscaling.cosim.scenes import deployment
+from autoscaling.cosim.engine.scenes import deployment
 
 SELECTOR = {"matchLabels": {"app": "web"}}
 

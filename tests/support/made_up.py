@@ -5,10 +5,10 @@ Tables follow from the records when their modules are imported, so this needs a 
 
 from copy import deepcopy
 
-from stowplan_autoscaling.ecosystem.clouds import CLOUDS
-from stowplan_autoscaling.ecosystem.clouds.records import Cloud, Service, Upgrades
-from stowplan_autoscaling.ecosystem.workload_kinds import WORKLOAD_KINDS, WorkloadKind
-from stowplan_autoscaling.kernel import SECOND
+from stowplan_autoscaling.base.kernel import SECOND
+from stowplan_autoscaling.inputs.ecosystem.clouds import CLOUDS
+from stowplan_autoscaling.inputs.ecosystem.clouds.records import Cloud, Service, Upgrades
+from stowplan_autoscaling.inputs.ecosystem.workload_kinds import WORKLOAD_KINDS, WorkloadKind
 
 FLOCK = WorkloadKind(
     "Flock",

@@ -2,10 +2,10 @@
 
 import yaml
 
-from stowplan_autoscaling.fitting.migration.candidate import migrated
-from stowplan_autoscaling.fitting.output import DATA, Output
-from stowplan_autoscaling.loading.load import load_simulation
-from stowplan_autoscaling.loading.queries.migration import CLASSES_FILE, POOLS_FILE
+from stowplan_autoscaling.cosim.loading.load import load_simulation
+from stowplan_autoscaling.cosim.loading.queries.migration import CLASSES_FILE, POOLS_FILE
+from stowplan_autoscaling.questions.fitting.migration.candidate import migrated
+from stowplan_autoscaling.questions.fitting.output import DATA, Output
 from support.drill_clusters import Cluster
 from support.faults import labelled
 

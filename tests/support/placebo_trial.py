@@ -13,7 +13,7 @@ import sys
 import tempfile
 from pathlib import Path
 
-from stowplan_autoscaling.runs.executors.runner import InProcess
+from stowplan_autoscaling.questions.runs.executors.runner import InProcess
 from stowplan_operator.garbage import relax_collector
 from stowplan_operator.planning import Inputs, Proposal, plan
 from support.drill_clusters import Cluster

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from typing import Any
 
-from autoscaling.cosim.scenes import Played, scene
+from autoscaling.cosim.engine.scenes import Played, scene
 from stowplan_autoscaling.results import SupplyRecord
 
 WEB = "Deployment shop/web"

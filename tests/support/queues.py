@@ -4,7 +4,7 @@ import math
 
 import numpy as np
 
-from stowplan_autoscaling.fitting.queues.speed import QueueTrace
+from stowplan_autoscaling.questions.fitting.queues.speed import QueueTrace
 from support.recorded_cluster import NAMESPACE, Life
 
 

@@ -26,21 +26,21 @@ from pathlib import Path
 import msgspec
 import numpy as np
 
-from stowplan_autoscaling.cosim.assembly import Assembly
-from stowplan_autoscaling.cosim.observers.loop_reports import loop_reports
-from stowplan_autoscaling.cosim.observers.pods import READY, STARTING
-from stowplan_autoscaling.diff.restarts import outdated_nodes
-from stowplan_autoscaling.ecosystem.workload_kinds import WORKLOAD_KINDS
+from stowplan_autoscaling.base.kernel import MINUTE, SECOND
+from stowplan_autoscaling.cosim.engine.assembly import Assembly
+from stowplan_autoscaling.cosim.engine.observers.loop_reports import loop_reports
+from stowplan_autoscaling.cosim.engine.observers.pods import READY, STARTING
+from stowplan_autoscaling.cosim.loading.schema.fields import RULES, Use, use_of
+from stowplan_autoscaling.cosim.results.sink import NullSink
 from stowplan_autoscaling.experiment import compare, plan_of
-from stowplan_autoscaling.fitting import Change, Settings, fit, write_directory
 from stowplan_autoscaling.inputs import InputError
-from stowplan_autoscaling.judge.checks.static import static_findings
-from stowplan_autoscaling.judge.checks.updates import refused_updates
-from stowplan_autoscaling.kernel import MINUTE, SECOND
-from stowplan_autoscaling.loading.schema.fields import RULES, Use, use_of
+from stowplan_autoscaling.inputs.ecosystem.workload_kinds import WORKLOAD_KINDS
+from stowplan_autoscaling.questions.diff.restarts import outdated_nodes
+from stowplan_autoscaling.questions.fitting import Change, Settings, fit, write_directory
+from stowplan_autoscaling.questions.judge.checks.static import static_findings
+from stowplan_autoscaling.questions.judge.checks.updates import refused_updates
+from stowplan_autoscaling.questions.runs.executors.runner import InProcess
 from stowplan_autoscaling.results import Recorder, RunHeader
-from stowplan_autoscaling.results.sink import NullSink
-from stowplan_autoscaling.runs.executors.runner import InProcess
 from stowplan_autoscaling.supply.loops.node_taints import set_unschedulable
 from stowplan_operator.garbage import relax_collector
 from stowplan_operator.planning.gate import statuses_of

@@ -10,7 +10,7 @@ from typing import NamedTuple
 
 import numpy as np
 
-from stowplan_autoscaling.fitting.output import timestamp
+from stowplan_autoscaling.questions.fitting.output import timestamp
 
 START = 1_767_600_000
 """2026-01-05T08:00:00Z. VictoriaMetrics drops samples from the future."""

@@ -7,6 +7,8 @@ from __future__ import annotations
 
 from collections.abc import Callable
 
+from stowplan_autoscaling.base.streams import Streams
+from stowplan_autoscaling.cosim.results.records import NodeCheck
 from stowplan_autoscaling.resources import LoadedSimulation
 from stowplan_autoscaling.results import (
     INTERRUPTED,
@@ -28,8 +30,6 @@ from stowplan_autoscaling.results import (
     Waiting,
     WorkloadSample,
 )
-from stowplan_autoscaling.results.records import NodeCheck
-from stowplan_autoscaling.streams import Streams
 
 WORKLOAD = "Deployment shop/web"
 

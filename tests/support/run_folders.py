@@ -13,6 +13,7 @@ from pathlib import Path
 import msgspec
 import numpy as np
 
+from stowplan_autoscaling.cosim.results.report import InputsReport, Level, NodeReport
 from stowplan_autoscaling.results import (
     SCHEMA,
     AttemptRecord,
@@ -34,7 +35,6 @@ from stowplan_autoscaling.results import (
     Waiting,
     WorkloadSample,
 )
-from stowplan_autoscaling.results.report import InputsReport, Level, NodeReport
 
 GIB = 2**30
 CORES, MEMORY = 7.82, 29 * GIB

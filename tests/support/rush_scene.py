@@ -1,6 +1,6 @@
 """A Simulation whose load doubles at once. A node needs 90 s, and a pod 1 s."""
 
-from autoscaling.cosim.scenes import deployment, hpa, steps, visits
+from autoscaling.cosim.engine.scenes import deployment, hpa, steps, visits
 from support.pooled_scenes import pooled
 
 BOOT = {"boot": {"median": "84s", "sigma": 0}}

@@ -5,8 +5,8 @@ from contextlib import suppress
 from pathlib import Path
 from tempfile import TemporaryDirectory
 
-from stowplan_autoscaling.runs.executors.cell import COMPLETE, CellResult, folder_of
-from stowplan_autoscaling.runs.executors.executor import Done
+from stowplan_autoscaling.questions.runs.executors.cell import COMPLETE, CellResult, folder_of
+from stowplan_autoscaling.questions.runs.executors.executor import Done
 
 
 def sharing(run, store):

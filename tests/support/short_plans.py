@@ -2,11 +2,11 @@
 
 from functools import partial
 
+from stowplan_autoscaling.base.kernel import MINUTE
+from stowplan_autoscaling.cosim.loading.owners import put
+from stowplan_autoscaling.cosim.loading.queries.cron_triggers import WEEKLY_PERIODS
 from stowplan_autoscaling.experiment import plan_of
-from stowplan_autoscaling.fitting import simulation
-from stowplan_autoscaling.kernel import MINUTE
-from stowplan_autoscaling.loading.owners import put
-from stowplan_autoscaling.loading.queries.cron_triggers import WEEKLY_PERIODS
+from stowplan_autoscaling.questions.fitting import simulation
 from stowplan_operator.cli import plan_start
 from stowplan_operator.planning import Inputs, Proposal, prepared
 from stowplan_operator.planning.question import Question

@@ -18,12 +18,12 @@ from pathlib import Path
 import numpy as np
 
 from stowplan_autoscaling.experiment import compare, plan_of
-from stowplan_autoscaling.experiment.small_run.running import NeedsWholeClusterError
-from stowplan_autoscaling.fitting import Change, Settings, fit, write_directory
-from stowplan_autoscaling.runs.executors.executor import Silent
-from stowplan_autoscaling.runs.executors.runner import InProcess
-from stowplan_autoscaling.runs.measuring import read_measures
-from stowplan_autoscaling.spec.gate_conditions import CostLimit
+from stowplan_autoscaling.inputs.spec.gate_conditions import CostLimit
+from stowplan_autoscaling.questions.fitting import Change, Settings, fit, write_directory
+from stowplan_autoscaling.questions.plan.small_run.running import NeedsWholeClusterError
+from stowplan_autoscaling.questions.runs.executors.executor import Silent
+from stowplan_autoscaling.questions.runs.executors.runner import InProcess
+from stowplan_autoscaling.questions.runs.measuring import read_measures
 from stowplan_operator.garbage import relax_collector
 from stowplan_operator.planning.gate import statuses_of, tripped
 from stowplan_operator.planning.question import Question

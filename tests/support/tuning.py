@@ -5,9 +5,9 @@ import subprocess
 import yaml
 
 from stowplan_autoscaling.experiment import Done, compare, plan_of
-from stowplan_autoscaling.runs.executors.cell import folder_of, run_cell
+from stowplan_autoscaling.questions.runs.executors.cell import folder_of, run_cell
+from stowplan_autoscaling.questions.tune.document import relocated
 from stowplan_autoscaling.tuning import Budget, Rules, Search, Trials, result_of
-from stowplan_autoscaling.tuning.document import relocated
 
 from .programs import program
 from .simulations import write

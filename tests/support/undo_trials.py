@@ -8,11 +8,11 @@ from typing import NamedTuple
 
 import yaml
 
-from stowplan_autoscaling.edits.component import components_of
-from stowplan_autoscaling.edits.edit import ObjectEdit
-from stowplan_autoscaling.edits.setters import set_key
+from stowplan_autoscaling.cosim.edits.edit import ObjectEdit
+from stowplan_autoscaling.cosim.edits.setters import set_key
+from stowplan_autoscaling.cosim.loading.changed_fields import changed_fields
 from stowplan_autoscaling.inputs.shapes import WITHHELD
-from stowplan_autoscaling.loading.changed_fields import changed_fields
+from stowplan_autoscaling.questions.patches.component import components_of
 from stowplan_operator.planning.proposal.server_fields import with_server_fields
 from support.edits import POD, SPREAD, built_in, custom, proposed, snapshot_of
 

@@ -14,7 +14,7 @@ import numpy as np
 from benchmarks import typical_cluster as typical
 from benchmarks.typical_cluster import HOST, MIB, MIDNIGHT, MINUTES, Node, Workload, made
 from benchmarks.typical_history import history_of
-from stowplan_autoscaling.loading.owners import template_in
+from stowplan_autoscaling.cosim.loading.owners import template_in
 
 GPU = "nvidia.com/gpu"
 FIRST_MINUTE, WINDOW = 9 * 60, 40

@@ -2,7 +2,7 @@
 
 from multiprocessing import get_context
 
-from stowplan_autoscaling.runs.executors import forking, worker
+from stowplan_autoscaling.questions.runs.executors import forking, worker
 
 
 def fork_workers(monkeypatch):

@@ -5,9 +5,9 @@ from dataclasses import replace
 
 import numpy as np
 
-from stowplan_autoscaling.fitting import History, Series, Signal
-from stowplan_operator.recording import Contents, write_recording
-from stowplan_operator.snapshot.writing import SnapshotResult
+from stowplan_autoscaling.questions.fitting import History, Series, Signal
+from stowplan_operator.sources.recording import Contents, write_recording
+from stowplan_operator.sources.snapshot.writing import SnapshotResult
 from support.recorded_cluster import NAMESPACE, START, Life, RecordedCluster, container, hpa
 
 HOUR, DAY, MIB = 3600, 86_400, 2**20

@@ -19,7 +19,7 @@ from .errors import ApiError
 from .work_queue import Steps, TokenBucket
 
 if TYPE_CHECKING:
-    from stowplan_autoscaling.kernel import Kernel
+    from stowplan_autoscaling.base.kernel import Kernel
 
     from .api_server import ApiServer
 

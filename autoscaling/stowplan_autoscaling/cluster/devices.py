@@ -15,7 +15,7 @@ from stowplan_scheduler.framework.cluster import Stores
 from .pods import ENDED
 
 if TYPE_CHECKING:
-    from stowplan_autoscaling.kernel import Kernel
+    from stowplan_autoscaling.base.kernel import Kernel
     from stowplan_scheduler.objects import Node, ResourceClaim
     from stowplan_scheduler.objects.devices import ResourceClaimSpec
 

@@ -13,14 +13,14 @@ from typing import TYPE_CHECKING, Final
 
 from msgspec.structs import replace
 
-from stowplan_autoscaling.kernel import SECOND
+from stowplan_autoscaling.base.kernel import SECOND
 from stowplan_scheduler.objects import controller_of
 
 from .errors import ApiError, NotFoundError, TooManyRequestsError
 from .eviction import evict
 
 if TYPE_CHECKING:
-    from stowplan_autoscaling.kernel import Kernel
+    from stowplan_autoscaling.base.kernel import Kernel
 
     from .api_server import ApiServer
     from .pods import ClusterPod

@@ -10,7 +10,7 @@ from __future__ import annotations
 from collections.abc import Iterable
 from typing import Final
 
-from stowplan_autoscaling.kernel import MINUTE
+from stowplan_autoscaling.base.kernel import MINUTE
 
 from .errors import ApiError
 from .informers import Informers

@@ -14,7 +14,7 @@ from typing import TYPE_CHECKING, Any
 import msgspec
 
 if TYPE_CHECKING:
-    from stowplan_autoscaling.kernel import Kernel
+    from stowplan_autoscaling.base.kernel import Kernel
 
 
 class ChangeType(IntEnum):

@@ -17,14 +17,14 @@ from typing import TYPE_CHECKING, Final
 
 from msgspec.structs import replace
 
-from stowplan_autoscaling.kernel import SECOND
+from stowplan_autoscaling.base.kernel import SECOND
 from stowplan_scheduler.objects import Node, NodeCondition
 
 from .errors import NotFoundError
 
 if TYPE_CHECKING:
-    from stowplan_autoscaling.kernel import Kernel
-    from stowplan_autoscaling.streams import Streams
+    from stowplan_autoscaling.base.kernel import Kernel
+    from stowplan_autoscaling.base.streams import Streams
 
     from .api_server import ApiServer
 

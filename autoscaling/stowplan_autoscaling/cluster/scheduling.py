@@ -13,8 +13,8 @@ from typing import TYPE_CHECKING, Any, Final
 
 from msgspec.structs import replace
 
-from stowplan_autoscaling.extenders import ExtenderFunction, SimulatedExtenders
-from stowplan_autoscaling.kernel import Timer
+from stowplan_autoscaling.base.kernel import Timer
+from stowplan_autoscaling.cluster.extenders import ExtenderFunction, SimulatedExtenders
 from stowplan_scheduler.effects import (
     DONE,
     AskExtender,
@@ -46,8 +46,8 @@ from .pods import FAILED, SUCCEEDED, ClusterPod
 from .storage import write_bindings
 
 if TYPE_CHECKING:
+    from stowplan_autoscaling.base.kernel import Kernel
     from stowplan_autoscaling.inputs.resource_claims import ResourceClaims
-    from stowplan_autoscaling.kernel import Kernel
     from stowplan_scheduler.extender import ExtenderCall
     from stowplan_scheduler.framework.runtime import Decision
     from stowplan_scheduler.queue import QueuedPodInfo

@@ -13,13 +13,13 @@ from collections.abc import Callable, Generator
 from functools import partial
 from typing import TYPE_CHECKING, Final
 
-from stowplan_autoscaling.kernel import MILLISECOND, SECOND, Timer
+from stowplan_autoscaling.base.kernel import MILLISECOND, SECOND, Timer
 
 from .delay_heap import DelayHeap
 from .errors import ApiError
 
 if TYPE_CHECKING:
-    from stowplan_autoscaling.kernel import Kernel
+    from stowplan_autoscaling.base.kernel import Kernel
 
 Steps = Generator[int, None, None]
 """A sync that takes time: yields when it goes on."""

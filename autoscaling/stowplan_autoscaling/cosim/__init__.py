@@ -3,6 +3,14 @@
 The page docs/contributing/architecture/cosim.md describes the parts and their timing.
 """
 
-from .run import Run, run
+from typing import TYPE_CHECKING
+
+from stowplan_autoscaling.base.lazy import lazy_exports
+
+if TYPE_CHECKING:
+    from .engine.run import Run, run
+else:
+    # Importing `cosim.loading` runs this file, and must not load the engine.
+    __getattr__ = lazy_exports(__name__, {".engine.run": "Run run"})
 
 __all__ = ["Run", "run"]

@@ -14,7 +14,7 @@ from typing import Any, Final, TypeVar, cast
 import msgspec
 from msgspec.structs import replace
 
-from stowplan_autoscaling.ecosystem.workload_kinds import traits_of
+from stowplan_autoscaling.inputs.ecosystem.workload_kinds import traits_of
 from stowplan_scheduler.defaulting import (
     METADATA_NAME_LABEL,
     PriorityConflictError,

@@ -9,7 +9,7 @@ from __future__ import annotations
 from collections.abc import Mapping
 from typing import Final
 
-from stowplan_autoscaling.ecosystem.workload_kinds import simulated_kind, traits_of
+from stowplan_autoscaling.inputs.ecosystem.workload_kinds import simulated_kind, traits_of
 
 from .leaves import Leaf, Object
 

@@ -5,7 +5,7 @@ from __future__ import annotations
 import re
 from collections.abc import Mapping
 
-from stowplan_autoscaling.text.one_line import one_line
+from stowplan_autoscaling.base.text.one_line import one_line
 
 
 class FieldError(ValueError):

@@ -6,8 +6,8 @@ from typing import Final
 
 import msgspec
 
+from stowplan_autoscaling.base.text.terms import Term, field_advice
 from stowplan_autoscaling.inputs.keys import Key
-from stowplan_autoscaling.text.terms import Term, field_advice
 
 NO_CONTROLLER: Final = "no-controller"
 AUTOSCALER: Final = "autoscaler"

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from typing import Final, NamedTuple
 
-from stowplan_autoscaling.ecosystem.workload_kinds import WorkloadKind, kinds_that, simulated_kind, traits_of
+from stowplan_autoscaling.inputs.ecosystem.workload_kinds import WorkloadKind, kinds_that, simulated_kind, traits_of
 
 CONVERTED: Final = kinds_that(lambda kind: kind.runs_as)
 """These kinds become others when they are loaded. The sets below are of the kinds that a run has."""

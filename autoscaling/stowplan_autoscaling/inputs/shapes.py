@@ -1,7 +1,7 @@
 """The form of an allow-list of fields.
 
 A shape maps the name of a field to a rule, and applies to every item of a list. A field without a rule is withheld: its
-value is dropped, and a checksum tells whether it changed (see `stowplan_operator.snapshot.redaction`).
+value is dropped, and a checksum tells whether it changed (see `stowplan_operator.sources.snapshot.redaction`).
 """
 
 from __future__ import annotations

@@ -7,15 +7,15 @@ loaded.objects, loaded.scheduler, loaded.loads   # what it names, read and check
 
 from __future__ import annotations
 
-from stowplan_autoscaling.loading.checks.faults import fault_nodes
-from stowplan_autoscaling.loading.demand.loads import Load
-from stowplan_autoscaling.loading.load import LoadedSimulation, load_simulation, parse_simulation
-from stowplan_autoscaling.loading.manifests import Manifest
-from stowplan_autoscaling.loading.typed import typed_object
-from stowplan_autoscaling.loading.workloads.autoscalers import autoscaler_of, scaled_object_of
-from stowplan_autoscaling.spec.schema import reference_text, schema_text, simulation_schema
-from stowplan_autoscaling.spec.simulation import API_VERSION, KIND, Simulation, SimulationSpec
-from stowplan_autoscaling.spec.values import format_duration, parse_duration
+from stowplan_autoscaling.cosim.loading.checks.faults import fault_nodes
+from stowplan_autoscaling.cosim.loading.demand.loads import Load
+from stowplan_autoscaling.cosim.loading.load import LoadedSimulation, load_simulation, parse_simulation
+from stowplan_autoscaling.cosim.loading.manifests import Manifest
+from stowplan_autoscaling.cosim.loading.typed import typed_object
+from stowplan_autoscaling.cosim.loading.workloads.autoscalers import autoscaler_of, scaled_object_of
+from stowplan_autoscaling.inputs.spec.schema import reference_text, schema_text, simulation_schema
+from stowplan_autoscaling.inputs.spec.simulation import API_VERSION, KIND, Simulation, SimulationSpec
+from stowplan_autoscaling.inputs.spec.values import format_duration, parse_duration
 
 __all__ = [
     "API_VERSION",

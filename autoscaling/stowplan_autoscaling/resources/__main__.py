@@ -4,8 +4,8 @@ from __future__ import annotations
 
 import sys
 
-from stowplan_autoscaling.spec.measures import measures_text
-from stowplan_autoscaling.spec.schema import reference_text, schema_text
+from stowplan_autoscaling.inputs.spec.measures import measures_text
+from stowplan_autoscaling.inputs.spec.schema import reference_text, schema_text
 
 _TEXTS = {"schema": schema_text, "reference": reference_text, "metrics": measures_text}
 

@@ -10,13 +10,13 @@ from typing import TYPE_CHECKING, Final, Literal, NamedTuple
 
 from stowplan_autoscaling.cluster.admission.chain import NOT_READY
 from stowplan_autoscaling.cluster.objects.nodes import Node
-from stowplan_autoscaling.ecosystem.clouds import spot_labels
+from stowplan_autoscaling.inputs.ecosystem.clouds import spot_labels
 from stowplan_scheduler.names import ZONE_LABEL
 from stowplan_scheduler.objects import NodeCondition, NodeSpec, NodeStatus, ObjectMeta, Pod, Taint
 
 if TYPE_CHECKING:
-    from stowplan_autoscaling.spec.cluster import Taint as TaintSpec
-    from stowplan_autoscaling.spec.node_pools import NodePool
+    from stowplan_autoscaling.inputs.spec.cluster import Taint as TaintSpec
+    from stowplan_autoscaling.inputs.spec.node_pools import NodePool
 
     from .karpenter.requirement import Requirement
 

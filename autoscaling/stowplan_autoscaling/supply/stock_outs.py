@@ -10,7 +10,7 @@ from itertools import pairwise
 from typing import TYPE_CHECKING
 
 if TYPE_CHECKING:
-    from stowplan_autoscaling.spec.node_pools import StockOut
+    from stowplan_autoscaling.inputs.spec.node_pools import StockOut
 
     from .pools import Pool
 

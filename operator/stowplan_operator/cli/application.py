@@ -15,7 +15,7 @@ from typing import IO, Any, NoReturn
 
 import click
 
-from stowplan_autoscaling.text.one_line import one_line
+from stowplan_autoscaling.base.text.one_line import one_line
 from stowplan_scheduler import __version__
 
 from .completion import offer_file_names

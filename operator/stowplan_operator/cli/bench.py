@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import click
 
-from stowplan_operator.bench.workloads import WORKLOADS
+from stowplan_operator.cli.benchmark.workloads import WORKLOADS
 
 MAX_NODES = 1_000_000
 MAX_PODS = 100_000_000
@@ -59,7 +59,7 @@ def scheduler(workload: str, nodes: int, pods: int, initial: int, percent: int, 
     """  # noqa: D301 - click wants the character, not a backslash
     import json
 
-    from stowplan_operator.bench.measure import measure
+    from stowplan_operator.cli.benchmark.measure import measure
 
     line = measure(workload, nodes, pods, percent, initial=initial, memo=memo).as_json()
     click.echo(json.dumps(line, sort_keys=True, separators=(",", ":")))

@@ -6,7 +6,7 @@ from typing import TYPE_CHECKING
 
 import click
 
-from stowplan_autoscaling.spec.gate_conditions import CostLimit
+from stowplan_autoscaling.inputs.spec.gate_conditions import CostLimit
 
 from .options.extenders import extender_options
 from .options.gate import fail_on_option, max_cost_increase_option
@@ -20,8 +20,8 @@ OUTPUTS = ("table", "json", "yaml", "markdown")
 if TYPE_CHECKING:
     from collections.abc import Mapping
 
-    from stowplan_autoscaling.extenders import ExtenderFunction
-    from stowplan_autoscaling.judge.plan import Plan
+    from stowplan_autoscaling.cluster.extenders import ExtenderFunction
+    from stowplan_autoscaling.questions.judge.plan import Plan
 
 _TYPED = "stowplan.compare_options"
 _NOT_REPEATED = frozenset({"seeds", "jobs", "quiet", "no_report"})

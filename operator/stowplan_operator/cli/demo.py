@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import click
 
-from stowplan_autoscaling.text.one_line import one_line
+from stowplan_autoscaling.base.text.one_line import one_line
 
 from .compare import compare
 from .example import FILES, example_directory

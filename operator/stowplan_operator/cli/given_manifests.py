@@ -5,14 +5,14 @@ from __future__ import annotations
 from copy import deepcopy
 from pathlib import Path
 
-from stowplan_autoscaling.answer.patch_texts import read_texts
-from stowplan_autoscaling.fitting.snapshot import read_objects
+from stowplan_autoscaling.base.text.blocks import PatchTexts
 from stowplan_autoscaling.inputs.errors import InputError
 from stowplan_autoscaling.inputs.formats.sources import find_files
 from stowplan_autoscaling.inputs.formats.yaml_writer import dumped
 from stowplan_autoscaling.inputs.leaves import changed_leaves
-from stowplan_autoscaling.text.blocks import PatchTexts
-from stowplan_operator.snapshot.redaction import redact
+from stowplan_autoscaling.questions.answer.patch_texts import read_texts
+from stowplan_autoscaling.questions.fitting.snapshot import read_objects
+from stowplan_operator.sources.snapshot.redaction import redact
 
 
 def read_manifests(path: str) -> PatchTexts:

@@ -7,7 +7,7 @@ from pathlib import Path
 
 import click
 
-from stowplan_autoscaling.text.one_line import one_line
+from stowplan_autoscaling.base.text.one_line import one_line
 
 from .example import FILES, write_all_examples, write_example
 from .options.types import folder

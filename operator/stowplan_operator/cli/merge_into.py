@@ -10,19 +10,19 @@ from typing import Any, Final
 
 import click
 
-from stowplan_autoscaling.edits.component import Components
-from stowplan_autoscaling.edits.folders import PATCHES_FOLDER, UNDO_FOLDER
-from stowplan_autoscaling.edits.repository import merging
-from stowplan_autoscaling.edits.repository.kustomizations import git_root
-from stowplan_autoscaling.edits.repository.rendering import shown_path
-from stowplan_autoscaling.edits.repository.values import Merge
-from stowplan_autoscaling.edits.repository.values_file import Target
+from stowplan_autoscaling.base.text.one_line import one_line
 from stowplan_autoscaling.inputs.errors import InputError
 from stowplan_autoscaling.inputs.formats.result_files import listing, write_files
 from stowplan_autoscaling.inputs.formats.yaml_writer import dumped
 from stowplan_autoscaling.inputs.keys import Key
-from stowplan_autoscaling.text.one_line import one_line
-from stowplan_autoscaling.tuning.merge_answer import merge_headline, merge_warnings, not_edited
+from stowplan_autoscaling.questions.patches.component import Components
+from stowplan_autoscaling.questions.patches.folders import PATCHES_FOLDER, UNDO_FOLDER
+from stowplan_autoscaling.questions.patches.repository import merging
+from stowplan_autoscaling.questions.patches.repository.kustomizations import git_root
+from stowplan_autoscaling.questions.patches.repository.rendering import shown_path
+from stowplan_autoscaling.questions.patches.repository.values import Merge
+from stowplan_autoscaling.questions.patches.repository.values_file import Target
+from stowplan_autoscaling.questions.tune.merge_answer import merge_headline, merge_warnings, not_edited
 
 from .application import BadInput, Failure, reader_may_leave
 

@@ -11,8 +11,8 @@ from typing import TYPE_CHECKING
 
 import click
 
+from stowplan_operator.handlers.node_pools.engine.settings import PoolSettings
 from stowplan_operator.net import UrlRules
-from stowplan_operator.pools.settings import PoolSettings
 
 from .application import BadInput, Failure
 from .options.live import (

@@ -36,11 +36,11 @@ def check_junit_file(file: str) -> None:
 
 def check_snapshot_file(file: str) -> None:
     """Raise BadInput unless the file is new, empty, a snapshot, a recording, or a dump of a cluster."""
-    from stowplan_autoscaling.fitting.snapshot import read_objects
+    from stowplan_autoscaling.cosim.loading.manifests import is_dumped
     from stowplan_autoscaling.inputs.errors import InputError
-    from stowplan_autoscaling.loading.manifests import is_dumped
-    from stowplan_operator.recording.layout import CLUSTER
-    from stowplan_operator.snapshot.writing import OPENING
+    from stowplan_autoscaling.questions.fitting.snapshot import read_objects
+    from stowplan_operator.sources.recording.layout import CLUSTER
+    from stowplan_operator.sources.snapshot.writing import OPENING
 
     opening = _opening(file)
     is_recording = opening.startswith(b"PK") and opening.startswith(CLUSTER.encode(), _FIRST_MEMBER)

@@ -9,8 +9,8 @@ from typing import Any
 
 from stowplan_operator.api.connection import ConnectionSettingsError
 from stowplan_operator.planning import Inputs, Prepared, Proposal, prepared
-from stowplan_operator.prometheus import PrometheusError, SettingsError
-from stowplan_operator.snapshot.listing import SnapshotError
+from stowplan_operator.sources.prometheus import PrometheusError, SettingsError
+from stowplan_operator.sources.snapshot.listing import SnapshotError
 
 from .application import BadInput, Failure
 from .comparison_run import file_errors

@@ -9,10 +9,10 @@ from typing import Any
 
 import click
 
+from stowplan_autoscaling.base.text.blocks import Answer, Listing, Paragraph
+from stowplan_autoscaling.base.text.markdown import markdown
 from stowplan_autoscaling.inputs.errors import InputError
 from stowplan_autoscaling.inputs.formats.sources import STDIN
-from stowplan_autoscaling.text.blocks import Answer, Listing, Paragraph
-from stowplan_autoscaling.text.markdown import markdown
 from stowplan_operator.planning.driver import has_change
 from stowplan_operator.planning.proposal.change import Proposal
 from stowplan_operator.planning.question import Question

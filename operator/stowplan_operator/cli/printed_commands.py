@@ -12,8 +12,8 @@ from typing import TYPE_CHECKING, Any, Final, Literal
 import click
 from click.core import ParameterSource
 
+from stowplan_autoscaling.base.text.kubectl import UNKNOWN_CONTEXT
 from stowplan_autoscaling.inputs.errors import InputError
-from stowplan_autoscaling.text.kubectl import UNKNOWN_CONTEXT
 from stowplan_operator.api.contexts import local_contexts
 
 from .application import BadInput
@@ -23,7 +23,7 @@ from .options.settings import announce_settings
 
 if TYPE_CHECKING:
     from stowplan_operator.planning import Inputs
-    from stowplan_operator.recording import Recording
+    from stowplan_operator.sources.recording import Recording
 
 CommandName = Literal["plan", "tune", "drill"]
 
@@ -61,7 +61,7 @@ class PrintedCommands:
 
     def inputs(self, options: Mapping[str, Any]) -> Inputs:
         """Return the sources to read, and settle their context, since another one may be current later."""
-        from stowplan_operator.recording import Recording, is_recording
+        from stowplan_operator.sources.recording import Recording, is_recording
 
         from .plan_run import inputs_of
 
@@ -80,7 +80,7 @@ class PrintedCommands:
 
     def keep(self, path: str) -> bool:
         """Take the recording that `plan` has kept, and return whether another plan can use it."""
-        from stowplan_operator.recording import Recording
+        from stowplan_operator.sources.recording import Recording
 
         # It may be larger than --max-input allows.
         with suppress(InputError):
@@ -144,7 +144,7 @@ class PrintedCommands:
 
     def _may_name_kept(self, recording: Recording, command: CommandName) -> bool:
         """Return whether the kept recording has all that the command would read from the live sources."""
-        from stowplan_autoscaling.experiment.peak.levels import DAY, TWO_WEEKS
+        from stowplan_autoscaling.questions.plan.peak.levels import DAY, TWO_WEEKS
 
         if command == "tune":
             return recording.has_usage

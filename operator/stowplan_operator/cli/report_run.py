@@ -13,12 +13,12 @@ from typing import Any, Final
 
 import click
 
-from stowplan_autoscaling.edits.component import Components
-from stowplan_autoscaling.edits.folders import PATCHES_FOLDER, UNDO_FOLDER
+from stowplan_autoscaling.base.text.one_line import one_line
 from stowplan_autoscaling.inputs.errors import InputError
 from stowplan_autoscaling.inputs.formats.atomic import replace_file
-from stowplan_autoscaling.text.one_line import one_line
-from stowplan_autoscaling.tuning.merge_answer import merge_answer
+from stowplan_autoscaling.questions.patches.component import Components
+from stowplan_autoscaling.questions.patches.folders import PATCHES_FOLDER, UNDO_FOLDER
+from stowplan_autoscaling.questions.tune.merge_answer import merge_answer
 from stowplan_operator.api.call import Call
 from stowplan_operator.api.client import ApiClient
 from stowplan_operator.api.connection import Connection
@@ -27,7 +27,7 @@ from stowplan_operator.handlers.listing import OURS
 from stowplan_operator.handlers.names import GROUP, PROFILE, SIMULATION
 from stowplan_operator.handlers.observed import mapping, observed, text
 from stowplan_operator.handlers.simulations.report_store import first_part, parts_of, read_sections
-from stowplan_operator.simulations.patches import unpack_patches, write_patches
+from stowplan_operator.handlers.simulations.runner.patches import unpack_patches, write_patches
 
 from .application import BadInput, Failure, reader_may_leave
 from .merge_into import checked_targets, log_merge, merge_advice, warn_of_results

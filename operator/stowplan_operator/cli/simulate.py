@@ -11,7 +11,7 @@ from typing import TYPE_CHECKING
 
 import click
 
-from stowplan_autoscaling.text.one_line import one_line
+from stowplan_autoscaling.base.text.one_line import one_line
 
 from .application import BadInput, Failure
 from .options.extenders import PARAMETERS, extender_options
@@ -24,12 +24,12 @@ from .output.documents import print_yaml
 if TYPE_CHECKING:
     from collections.abc import Callable, Mapping
 
-    from stowplan_autoscaling.extenders import ExtenderFunction
+    from stowplan_autoscaling.cluster.extenders import ExtenderFunction
     from stowplan_autoscaling.inputs.cluster_input import ClusterInput
-    from stowplan_autoscaling.placement.outcome import Outcome
-    from stowplan_autoscaling.placement.report import ConfigurationReport, Report
-    from stowplan_autoscaling.placement.run import PlacementOptions
-    from stowplan_autoscaling.placement.shape import Shape
+    from stowplan_autoscaling.questions.place.outcome import Outcome
+    from stowplan_autoscaling.questions.place.report import ConfigurationReport, Report
+    from stowplan_autoscaling.questions.place.run import PlacementOptions
+    from stowplan_autoscaling.questions.place.shape import Shape
     from stowplan_scheduler.framework.handle import PluginFactory
 
     from .configurations import Named
@@ -160,7 +160,7 @@ def simulate(
                 )
             )
         )
-    from stowplan_autoscaling.placement.run import PlacementOptions
+    from stowplan_autoscaling.questions.place.run import PlacementOptions
     from stowplan_operator.garbage import relax_collector
     from stowplan_scheduler.framework.selection import TieBreak
 
@@ -249,7 +249,7 @@ def _inflated(data: ClusterInput, percent: int | None, seed: int) -> ClusterInpu
 
 
 def _shape(text: str | None) -> Shape | None:
-    from stowplan_autoscaling.placement.shape import ShapeError, parse_shape
+    from stowplan_autoscaling.questions.place.shape import ShapeError, parse_shape
 
     try:
         return None if text is None else parse_shape(text)
@@ -258,7 +258,7 @@ def _shape(text: str | None) -> Shape | None:
 
 
 def _pod_to_explain(data: ClusterInput, name: str | None) -> str | None:
-    from stowplan_autoscaling.placement.order import find_pod
+    from stowplan_autoscaling.questions.place.order import find_pod
 
     if name is None:
         return None
@@ -284,8 +284,8 @@ def _simulated(
     third_party: Mapping[str, PluginFactory],
     report: Progress | None,
 ) -> Report:
-    from stowplan_autoscaling.placement.measure import cluster_report
-    from stowplan_autoscaling.placement.report import SCHEMA, Report
+    from stowplan_autoscaling.questions.place.measure import cluster_report
+    from stowplan_autoscaling.questions.place.report import SCHEMA, Report
 
     results: list[ConfigurationReport] = []
     outcome: Outcome | None = None
@@ -318,9 +318,9 @@ def _run(
 
     from msgspec.structs import replace
 
-    from stowplan_autoscaling.placement.measure import measure
-    from stowplan_autoscaling.placement.report import Timing
-    from stowplan_autoscaling.placement.run import Placement
+    from stowplan_autoscaling.questions.place.measure import measure
+    from stowplan_autoscaling.questions.place.report import Timing
+    from stowplan_autoscaling.questions.place.run import Placement
 
     placement = Placement(data, named.config, options, third_party=third_party, extenders=named.extenders)
     began = perf_counter()

@@ -11,8 +11,8 @@ from typing import TYPE_CHECKING, Protocol
 
 import click
 
-from stowplan_autoscaling.text.durations import clock
-from stowplan_autoscaling.text.one_line import one_line
+from stowplan_autoscaling.base.text.durations import clock
+from stowplan_autoscaling.base.text.one_line import one_line
 
 from .application import BadInput, Failure, reader_may_leave
 from .options.types import check_parquet
@@ -21,15 +21,15 @@ from .output.documents import print_document
 if TYPE_CHECKING:
     from collections.abc import Mapping
 
-    from stowplan_autoscaling.extenders import ExtenderFunction
-    from stowplan_autoscaling.loading.load import LoadedSimulation
-    from stowplan_autoscaling.results.folder import FolderSink
-    from stowplan_autoscaling.results.report import RunReport
-    from stowplan_autoscaling.results.sink import ResultSink
+    from stowplan_autoscaling.cluster.extenders import ExtenderFunction
+    from stowplan_autoscaling.cosim.loading.load import LoadedSimulation
+    from stowplan_autoscaling.cosim.results.folder import FolderSink
+    from stowplan_autoscaling.cosim.results.report import RunReport
+    from stowplan_autoscaling.cosim.results.sink import ResultSink
 
 
 class Engine(Protocol):
-    """An engine runs a simulation, as `stowplan_autoscaling.cosim.run` does.
+    """An engine runs a simulation, as `stowplan_autoscaling.cosim.engine.run` does.
 
     `progress` is told the virtual seconds reached. `stop` is asked often; after it has said yes the run ends at its
     next good moment with a report that is not complete. Raises UnfinishedError where a stated bound is passed.
@@ -66,15 +66,15 @@ class RunArguments:
 
 def engine() -> Engine:
     """Return the engine. Tests replace this function to use another one."""
-    from stowplan_autoscaling.cosim.run import run
+    from stowplan_autoscaling.cosim.engine.run import run
 
     return run
 
 
 def run_simulation(arguments: RunArguments) -> int:
     """Reads, runs and shows. Returns the exit code: 0, or that of the signal which stopped the run."""
-    from stowplan_autoscaling.results.recorder import UnfinishedError
-    from stowplan_autoscaling.results.sink import NullSink
+    from stowplan_autoscaling.cosim.results.recorder import UnfinishedError
+    from stowplan_autoscaling.cosim.results.sink import NullSink
     from stowplan_operator.garbage import relax_collector
 
     from .output.progress import progress
@@ -125,8 +125,8 @@ def _kept(arguments: RunArguments) -> str:
 
 
 def _load(arguments: RunArguments) -> LoadedSimulation:
+    from stowplan_autoscaling.cosim.loading.load import load_simulation
     from stowplan_autoscaling.inputs.errors import InputError
-    from stowplan_autoscaling.loading.load import load_simulation
 
     from .configurations import third_party_plugins
 
@@ -145,8 +145,8 @@ def _load(arguments: RunArguments) -> LoadedSimulation:
 
 def _folder(arguments: RunArguments) -> FolderSink | None:
     """Create the results folder before the run begins, or return None if none is wanted."""
+    from stowplan_autoscaling.cosim.results.folder import FolderSink
     from stowplan_autoscaling.inputs.errors import InputError
-    from stowplan_autoscaling.results.folder import FolderSink
 
     if arguments.parquet and arguments.results is None:
         raise BadInput("--parquet: needs --results, the directory to write to")
@@ -161,7 +161,7 @@ def _folder(arguments: RunArguments) -> FolderSink | None:
 
 
 def _write_parquet(arguments: RunArguments) -> None:
-    from stowplan_autoscaling.results.parquet import write_parquet
+    from stowplan_autoscaling.cosim.results.parquet import write_parquet
 
     if arguments.results is not None:
         write_parquet(arguments.results)

@@ -42,8 +42,8 @@ def _allowed(ctx: click.Context, param: click.Parameter, values: tuple[str, ...]
     for name, text in found.items():
         from pydantic import ValidationError
 
-        from stowplan_autoscaling.spec.candidates import Goal
-        from stowplan_autoscaling.spec.errors import field_error
+        from stowplan_autoscaling.inputs.spec.candidates import Goal
+        from stowplan_autoscaling.inputs.spec.errors import field_error
 
         if not text:
             raise click.BadParameter(f'"{name}" is not METRIC=AMOUNT, as in downtime=60s', ctx, param)

@@ -15,20 +15,20 @@ from typing import Any, Final
 
 import click
 
-from stowplan_autoscaling.edits.component import Components
-from stowplan_autoscaling.edits.folders import PATCHES_FOLDER, UNDO_FOLDER, files_of
-from stowplan_autoscaling.edits.repository.values import Merge
-from stowplan_autoscaling.runs.executors.executor import ExecutorError, WorkerLostError
-from stowplan_autoscaling.runs.executors.runner import Progress, RunFailedError
-from stowplan_autoscaling.runs.measures.run_tables import DamagedTableError
-from stowplan_autoscaling.runs.storage.comparison import COMPARISON_FILE
-from stowplan_autoscaling.text.blocks import Answer, Paragraph
-from stowplan_autoscaling.text.markdown import markdown
-from stowplan_autoscaling.tuning.answer import answer_of, provisional_answer
-from stowplan_autoscaling.tuning.containers import csv_of
-from stowplan_autoscaling.tuning.merge_answer import merge_answer, step_after
-from stowplan_autoscaling.tuning.result import TuningReport
-from stowplan_autoscaling.tuning.rules import Budget, Rules
+from stowplan_autoscaling.base.text.blocks import Answer, Paragraph
+from stowplan_autoscaling.base.text.markdown import markdown
+from stowplan_autoscaling.questions.patches.component import Components
+from stowplan_autoscaling.questions.patches.folders import PATCHES_FOLDER, UNDO_FOLDER, files_of
+from stowplan_autoscaling.questions.patches.repository.values import Merge
+from stowplan_autoscaling.questions.runs.executors.executor import ExecutorError, WorkerLostError
+from stowplan_autoscaling.questions.runs.executors.runner import Progress, RunFailedError
+from stowplan_autoscaling.questions.runs.measures.run_tables import DamagedTableError
+from stowplan_autoscaling.questions.runs.storage.comparison import COMPARISON_FILE
+from stowplan_autoscaling.questions.tune.answer import answer_of, provisional_answer
+from stowplan_autoscaling.questions.tune.containers import csv_of
+from stowplan_autoscaling.questions.tune.merge_answer import merge_answer, step_after
+from stowplan_autoscaling.questions.tune.result import TuningReport
+from stowplan_autoscaling.questions.tune.rules import Budget, Rules
 from stowplan_operator.planning.advice import REPORT_PAGE, write_page
 from stowplan_operator.planning.driver import advised
 from stowplan_operator.planning.question import DEFAULT_LOOKBACK, Listener, Question, TuningOptions

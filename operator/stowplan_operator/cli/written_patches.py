@@ -5,11 +5,11 @@ from __future__ import annotations
 import shlex
 from pathlib import Path
 
-from stowplan_autoscaling.answer.repeating import WrittenPatches
-from stowplan_autoscaling.edits.component import KUSTOMIZATION
-from stowplan_autoscaling.edits.folders import PATCHES_FOLDER, UNDO_FOLDER, named_components
-from stowplan_autoscaling.edits.groups.steps import SCRIPT_FILE
-from stowplan_autoscaling.text.kubectl import UNKNOWN_CONTEXT
+from stowplan_autoscaling.base.text.kubectl import UNKNOWN_CONTEXT
+from stowplan_autoscaling.questions.answer.repeating import WrittenPatches
+from stowplan_autoscaling.questions.patches.component import KUSTOMIZATION
+from stowplan_autoscaling.questions.patches.folders import PATCHES_FOLDER, UNDO_FOLDER, named_components
+from stowplan_autoscaling.questions.patches.groups.steps import SCRIPT_FILE
 
 from .configuration_files import configuration_among
 

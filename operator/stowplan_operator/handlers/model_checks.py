@@ -16,10 +16,10 @@ import sys
 from collections.abc import Mapping
 from typing import Any, Final
 
+from stowplan_autoscaling.cosim.loading.load import check_simulation, parse_simulation
 from stowplan_autoscaling.inputs.errors import FieldError, InputError
-from stowplan_autoscaling.loading.load import check_simulation, parse_simulation
-from stowplan_operator.pools.definition import checked
-from stowplan_operator.simulations.files import OwnFiles
+from stowplan_operator.handlers.node_pools.engine.definition import checked
+from stowplan_operator.handlers.simulations.runner.files import OwnFiles
 
 from .names import API_VERSION, NODE_POOL, SIMULATION
 from .observed import mapping

@@ -24,8 +24,8 @@ from stowplan_operator.api.connection import Connection
 from stowplan_operator.api.events import EventWriter
 from stowplan_operator.api.lease_runner import Leadership, LeaseRunner, new_identity
 from stowplan_operator.api.rights import OPERATOR, WITHOUT_SCHEDULER, WORKER
+from stowplan_operator.handlers.node_pools.engine.settings import PoolSettings
 from stowplan_operator.net import DEFAULT_RULES, UrlRules
-from stowplan_operator.pools.settings import PoolSettings
 from stowplan_operator.serving import Pages, PageServer
 from stowplan_scheduler.config.defaults import DEFAULT_SCHEDULER_NAME
 from stowplan_scheduler.framework.handle import PluginFactory

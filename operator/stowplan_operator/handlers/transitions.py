@@ -9,7 +9,7 @@ from collections.abc import Iterator, Mapping
 from dataclasses import dataclass
 from typing import Any, Final
 
-from stowplan_operator.simulations.messages import COMPLETED, FAILED
+from stowplan_operator.handlers.simulations.runner.messages import COMPLETED, FAILED
 
 from .conditions import TRUE, conditions_of
 from .names import (

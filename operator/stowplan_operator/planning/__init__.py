@@ -7,10 +7,10 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING
 
-from stowplan_autoscaling.lazy import lazy_exports
+from stowplan_autoscaling.base.lazy import lazy_exports
 
 if TYPE_CHECKING:
-    from stowplan_operator.prometheus import PrometheusError
+    from stowplan_operator.sources.prometheus import PrometheusError
 
     from .drilling import drill
     from .driver import plan

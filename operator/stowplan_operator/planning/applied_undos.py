@@ -6,14 +6,14 @@ from collections.abc import Mapping, Sequence
 from contextlib import suppress
 from pathlib import Path
 
-from stowplan_autoscaling.edits.component import manifest_of
-from stowplan_autoscaling.edits.edit import Identity, Object
-from stowplan_autoscaling.edits.folders import MANIFEST_UNDO_FOLDER, UNDO_FOLDER
-from stowplan_autoscaling.edits.undo import RECORD_FILE, is_applied, read_record
+from stowplan_autoscaling.cosim.edits.edit import Identity, Object
+from stowplan_autoscaling.cosim.loading.pools.group_objects import group_objects
+from stowplan_autoscaling.cosim.loading.schedulers.running import running_schedulers
 from stowplan_autoscaling.inputs.errors import InputError
 from stowplan_autoscaling.inputs.formats.result_files import ResultFiles
-from stowplan_autoscaling.loading.pools.group_objects import group_objects
-from stowplan_autoscaling.loading.schedulers.running import running_schedulers
+from stowplan_autoscaling.questions.patches.component import manifest_of
+from stowplan_autoscaling.questions.patches.folders import MANIFEST_UNDO_FOLDER, UNDO_FOLDER
+from stowplan_autoscaling.questions.patches.undo import RECORD_FILE, is_applied, read_record
 from stowplan_scheduler.framework.handle import PluginFactory
 
 from .proposal.overrides.alternatives import scheduler_objects

@@ -14,10 +14,10 @@ from typing import TYPE_CHECKING
 
 import msgspec
 
-from stowplan_autoscaling.experiment.concluding import concluded, with_skipped_checks
 from stowplan_autoscaling.inputs.errors import InputError
-from stowplan_autoscaling.runs.storage.comparison import ComparisonReport
-from stowplan_autoscaling.runs.storage.writing import write_comparison
+from stowplan_autoscaling.questions.plan.concluding import concluded, with_skipped_checks
+from stowplan_autoscaling.questions.runs.storage.comparison import ComparisonReport
+from stowplan_autoscaling.questions.runs.storage.writing import write_comparison
 
 from .gate import cost_objections, failed_gate, statuses_of, tripped, with_drills
 from .inquiry import Inquiry, loaded_plan
@@ -27,8 +27,8 @@ from .stages import STAGES, StageResult
 from .without_runs import remove_earlier_question
 
 if TYPE_CHECKING:
-    from stowplan_autoscaling.drills.result import DrillReport
-    from stowplan_autoscaling.runs.executors.executor import Executor
+    from stowplan_autoscaling.questions.drill.result import DrillReport
+    from stowplan_autoscaling.questions.runs.executors.executor import Executor
 
     from .sources import Inputs
 
@@ -204,8 +204,8 @@ class _Driver:
         question = self._question
         if question.drills is None:
             return None
-        from stowplan_autoscaling.drills.rehearsal import Rehearsal
-        from stowplan_autoscaling.drills.runs import Runs
+        from stowplan_autoscaling.questions.drill.rehearsal import Rehearsal
+        from stowplan_autoscaling.questions.drill.runs import Runs
 
         with self._listener.drilling() as progress:
             runs = Runs(

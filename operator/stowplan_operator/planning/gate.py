@@ -10,16 +10,22 @@ from typing import TYPE_CHECKING, Final, get_args
 
 from msgspec.structs import replace
 
-from stowplan_autoscaling.judge.amounts import money, share_of
-from stowplan_autoscaling.judge.verdicts.candidate_outcome import candidate_outcome
-from stowplan_autoscaling.judge.verdicts.outcomes import COSTS
-from stowplan_autoscaling.judge.verdicts.subject import Subject
-from stowplan_autoscaling.results.releases import ONCE_REPLACED
-from stowplan_autoscaling.runs.storage.comparison import ComparisonReport, CostObjection, FailedGate, GatedRise, Status
-from stowplan_autoscaling.spec.gate_conditions import CostLimit
+from stowplan_autoscaling.cosim.results.releases import ONCE_REPLACED
+from stowplan_autoscaling.inputs.spec.gate_conditions import CostLimit
+from stowplan_autoscaling.questions.judge.amounts import money, share_of
+from stowplan_autoscaling.questions.judge.verdicts.candidate_outcome import candidate_outcome
+from stowplan_autoscaling.questions.judge.verdicts.outcomes import COSTS
+from stowplan_autoscaling.questions.judge.verdicts.subject import Subject
+from stowplan_autoscaling.questions.runs.storage.comparison import (
+    ComparisonReport,
+    CostObjection,
+    FailedGate,
+    GatedRise,
+    Status,
+)
 
 if TYPE_CHECKING:
-    from stowplan_autoscaling.drills.result import DrillReport
+    from stowplan_autoscaling.questions.drill.result import DrillReport
 
 CAUTION: Final = "caution"
 HARM: Final = "harm"

@@ -5,14 +5,14 @@ from __future__ import annotations
 from collections.abc import Callable
 from typing import TYPE_CHECKING
 
-from stowplan_autoscaling.drills.advice import worse_losses
+from stowplan_autoscaling.cosim.loading.queries.migration import is_migration
 from stowplan_autoscaling.inputs.keys import Key
-from stowplan_autoscaling.loading.queries.migration import is_migration
-from stowplan_autoscaling.runs.storage.comparison import Ruling
+from stowplan_autoscaling.questions.drill.advice import worse_losses
+from stowplan_autoscaling.questions.runs.storage.comparison import Ruling
 
 if TYPE_CHECKING:
-    from stowplan_autoscaling.judge.plan import Plan
-    from stowplan_autoscaling.runs.executors.executor import Executor
+    from stowplan_autoscaling.questions.judge.plan import Plan
+    from stowplan_autoscaling.questions.runs.executors.executor import Executor
 
 
 def migration_check(

@@ -7,16 +7,16 @@ from contextlib import contextmanager
 from functools import partial
 from typing import TYPE_CHECKING
 
-from stowplan_autoscaling.experiment.peak.checking import PeakCheck, week_of
-from stowplan_autoscaling.experiment.peak.levels import read_levels
-from stowplan_autoscaling.experiment.peak.running import PeakRunner, PeakStoppedError
-from stowplan_autoscaling.judge.peak_findings import PeakFindings
-from stowplan_autoscaling.results.checks import CheckReport
-from stowplan_autoscaling.results.usual_peak import PeakCoverage
-from stowplan_autoscaling.runs.storage.directory import claimed
+from stowplan_autoscaling.cosim.results.checks import CheckReport
+from stowplan_autoscaling.cosim.results.usual_peak import PeakCoverage
+from stowplan_autoscaling.questions.judge.peak_findings import PeakFindings
+from stowplan_autoscaling.questions.plan.peak.checking import PeakCheck, week_of
+from stowplan_autoscaling.questions.plan.peak.levels import read_levels
+from stowplan_autoscaling.questions.plan.peak.running import PeakRunner, PeakStoppedError
+from stowplan_autoscaling.questions.runs.storage.directory import claimed
 
 if TYPE_CHECKING:
-    from stowplan_autoscaling.judge.plan import Plan
+    from stowplan_autoscaling.questions.judge.plan import Plan
 
     from .inquiry import Inquiry
 

@@ -7,14 +7,14 @@ from pathlib import Path
 
 from msgspec.structs import replace
 
-from stowplan_autoscaling.answer.parts import MONTHLY
-from stowplan_autoscaling.edits.folders import UNDO_FOLDER
-from stowplan_autoscaling.edits.undo import RECORD_FILE, Prediction, read_record
 from stowplan_autoscaling.inputs.formats.result_files import write_result
-from stowplan_autoscaling.judge.verdicts.candidate_outcome import candidate_outcome
-from stowplan_autoscaling.judge.verdicts.stated_cost import deciding_releases
-from stowplan_autoscaling.judge.verdicts.subject import Subject
-from stowplan_autoscaling.runs.storage.comparison import ComparisonReport
+from stowplan_autoscaling.questions.answer.parts import MONTHLY
+from stowplan_autoscaling.questions.judge.verdicts.candidate_outcome import candidate_outcome
+from stowplan_autoscaling.questions.judge.verdicts.stated_cost import deciding_releases
+from stowplan_autoscaling.questions.judge.verdicts.subject import Subject
+from stowplan_autoscaling.questions.patches.folders import UNDO_FOLDER
+from stowplan_autoscaling.questions.patches.undo import RECORD_FILE, Prediction, read_record
+from stowplan_autoscaling.questions.runs.storage.comparison import ComparisonReport
 
 
 def prediction_of(report: ComparisonReport, candidate: str) -> Prediction | None:

@@ -7,20 +7,20 @@ from contextlib import contextmanager
 from dataclasses import dataclass, field
 from typing import TYPE_CHECKING, Final
 
-from stowplan_autoscaling.spec.gate_conditions import CostLimit
+from stowplan_autoscaling.inputs.spec.gate_conditions import CostLimit
 
 from .proposal.change import Proposal
 
 if TYPE_CHECKING:
-    from stowplan_autoscaling.drills.result import DrillReport
-    from stowplan_autoscaling.drills.settings import Settings as DrillSettings
-    from stowplan_autoscaling.extenders import ExtenderFunction
-    from stowplan_autoscaling.judge.plan import Plan
-    from stowplan_autoscaling.runs.executors.executor import Executor
-    from stowplan_autoscaling.runs.executors.runner import Progress
-    from stowplan_autoscaling.runs.storage.comparison import ComparisonReport
-    from stowplan_autoscaling.tuning.result import TuningReport
-    from stowplan_autoscaling.tuning.rules import Budget, Rules
+    from stowplan_autoscaling.cluster.extenders import ExtenderFunction
+    from stowplan_autoscaling.questions.drill.result import DrillReport
+    from stowplan_autoscaling.questions.drill.settings import Settings as DrillSettings
+    from stowplan_autoscaling.questions.judge.plan import Plan
+    from stowplan_autoscaling.questions.runs.executors.executor import Executor
+    from stowplan_autoscaling.questions.runs.executors.runner import Progress
+    from stowplan_autoscaling.questions.runs.storage.comparison import ComparisonReport
+    from stowplan_autoscaling.questions.tune.result import TuningReport
+    from stowplan_autoscaling.questions.tune.rules import Budget, Rules
     from stowplan_scheduler.framework.handle import PluginFactory
 
     from .sources import Inputs, Report, Sources
@@ -178,6 +178,6 @@ class TuningAnswer:
 
 def _silent() -> Progress:
     # That module imports the engine, which a question that the diff decides does not need.
-    from stowplan_autoscaling.runs.executors.executor import Silent
+    from stowplan_autoscaling.questions.runs.executors.executor import Silent
 
     return Silent()

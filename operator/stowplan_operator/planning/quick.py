@@ -8,21 +8,21 @@ from typing import Final
 
 from msgspec.structs import replace
 
-from stowplan_autoscaling.experiment.comparing import Failures
-from stowplan_autoscaling.experiment.small_run.running import (
+from stowplan_autoscaling.base.kernel import MINUTE
+from stowplan_autoscaling.inputs.spec.gate_conditions import CostLimit
+from stowplan_autoscaling.questions.judge.aggregation.costs import without_cost
+from stowplan_autoscaling.questions.judge.plan import Plan
+from stowplan_autoscaling.questions.plan.comparing import Failures
+from stowplan_autoscaling.questions.plan.small_run.running import (
     MOST_OF_CLUSTER,
     NeedsWholeClusterError,
     SmallAnswer,
     small_run,
 )
-from stowplan_autoscaling.judge.aggregation.costs import without_cost
-from stowplan_autoscaling.judge.plan import Plan
-from stowplan_autoscaling.kernel import MINUTE
-from stowplan_autoscaling.runs.executors.executor import Executor, Listener
-from stowplan_autoscaling.runs.executors.local import LocalExecutor
-from stowplan_autoscaling.runs.executors.runner import InProcess
-from stowplan_autoscaling.runs.storage.comparison import ComparisonReport
-from stowplan_autoscaling.spec.gate_conditions import CostLimit
+from stowplan_autoscaling.questions.runs.executors.executor import Executor, Listener
+from stowplan_autoscaling.questions.runs.executors.local import LocalExecutor
+from stowplan_autoscaling.questions.runs.executors.runner import InProcess
+from stowplan_autoscaling.questions.runs.storage.comparison import ComparisonReport
 
 from .gate import HARM, NO_BACKTEST, NOT_EVALUATED, cost_objections, statuses_of, tripped
 from .question import Question

@@ -7,11 +7,11 @@ from typing import TYPE_CHECKING
 
 import numpy as np
 
-from stowplan_autoscaling.fitting.history import History, Signal
-from stowplan_autoscaling.fitting.pod_names import with_owners
-from stowplan_autoscaling.fitting.snapshot import Object, Owners
-from stowplan_autoscaling.fitting.workloads import by_container, recorded_replicas
 from stowplan_autoscaling.inputs.keys import Key
+from stowplan_autoscaling.questions.fitting.history import History, Signal
+from stowplan_autoscaling.questions.fitting.pod_names import with_owners
+from stowplan_autoscaling.questions.fitting.snapshot import Object, Owners
+from stowplan_autoscaling.questions.fitting.workloads import by_container, recorded_replicas
 
 if TYPE_CHECKING:
     from .sources import Sources

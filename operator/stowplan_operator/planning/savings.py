@@ -11,33 +11,33 @@ from typing import TYPE_CHECKING, Final
 
 from msgspec import structs
 
-from stowplan_autoscaling.answer.verdict import VerdictWord, outcome_of, stated_change, verdict_of
-from stowplan_autoscaling.experiment.comparing import Failures
+from stowplan_autoscaling.base.text.clauses import sentence
+from stowplan_autoscaling.cosim.results.findings.causes.traits import Trait
+from stowplan_autoscaling.cosim.results.findings.edits import set_argument
+from stowplan_autoscaling.cosim.results.findings.wording import has_trait
 from stowplan_autoscaling.inputs.errors import InputError
 from stowplan_autoscaling.inputs.keys import Key
-from stowplan_autoscaling.judge.today.job_nodes import job_node_findings
-from stowplan_autoscaling.judge.verdicts.subject import Subject
-from stowplan_autoscaling.results.findings.causes.traits import Trait
-from stowplan_autoscaling.results.findings.edits import set_argument
-from stowplan_autoscaling.results.findings.wording import has_trait
-from stowplan_autoscaling.spec.errors import some_of
-from stowplan_autoscaling.spec.selection import is_selected
-from stowplan_autoscaling.text.clauses import sentence
-from stowplan_autoscaling.tuning.result import JobSaving
-from stowplan_autoscaling.tuning.rules import CONSOLIDATION, SCHEDULER
-from stowplan_autoscaling.tuning.search import Search
-from stowplan_operator.prometheus import PrometheusError
-from stowplan_operator.snapshot.listing import SnapshotError
+from stowplan_autoscaling.inputs.spec.errors import some_of
+from stowplan_autoscaling.inputs.spec.selection import is_selected
+from stowplan_autoscaling.questions.answer.verdict import VerdictWord, outcome_of, stated_change, verdict_of
+from stowplan_autoscaling.questions.judge.today.job_nodes import job_node_findings
+from stowplan_autoscaling.questions.judge.verdicts.subject import Subject
+from stowplan_autoscaling.questions.plan.comparing import Failures
+from stowplan_autoscaling.questions.tune.result import JobSaving
+from stowplan_autoscaling.questions.tune.rules import CONSOLIDATION, SCHEDULER
+from stowplan_autoscaling.questions.tune.search import Search
+from stowplan_operator.sources.prometheus import PrometheusError
+from stowplan_operator.sources.snapshot.listing import SnapshotError
 
 from .driver import answered
 from .proposal.change import Proposal
 
 if TYPE_CHECKING:
-    from stowplan_autoscaling.loading.load import LoadedSimulation
-    from stowplan_autoscaling.results.report import Finding
-    from stowplan_autoscaling.runs.executors.runner import Progress
-    from stowplan_autoscaling.tuning.quick.search import QuickSearch
-    from stowplan_autoscaling.tuning.rules import Budget, Rules
+    from stowplan_autoscaling.cosim.loading.load import LoadedSimulation
+    from stowplan_autoscaling.cosim.results.report import Finding
+    from stowplan_autoscaling.questions.runs.executors.runner import Progress
+    from stowplan_autoscaling.questions.tune.quick.search import QuickSearch
+    from stowplan_autoscaling.questions.tune.rules import Budget, Rules
 
     from .question import Question
 

@@ -6,13 +6,13 @@ from dataclasses import replace
 from pathlib import Path
 from typing import Final
 
+from stowplan_autoscaling.cosim.loading.load import parse_simulation, read_document
+from stowplan_autoscaling.cosim.loading.manifests import Files
+from stowplan_autoscaling.cosim.loading.owners import at
 from stowplan_autoscaling.inputs.errors import FieldError, InputError
 from stowplan_autoscaling.inputs.formats.yaml_reader import read_yaml
-from stowplan_autoscaling.loading.load import parse_simulation, read_document
-from stowplan_autoscaling.loading.manifests import Files
-from stowplan_autoscaling.loading.owners import at
-from stowplan_autoscaling.spec.gate_conditions import CostLimit
-from stowplan_autoscaling.spec.simulation import SimulationSpec
+from stowplan_autoscaling.inputs.spec.gate_conditions import CostLimit
+from stowplan_autoscaling.inputs.spec.simulation import SimulationSpec
 
 from .proposal.change import Proposal
 from .proposal.overrides.patch_files import is_kustomization
@@ -75,7 +75,7 @@ def asked_by_file(question: Question, source: str) -> Question:
     document = read_document(source, Files(source)) if Path(source).is_file() else None
     if at(document, "spec").get("change") is None:
         return question
-    from stowplan_autoscaling.drills.settings import Settings as DrillSettings
+    from stowplan_autoscaling.questions.drill.settings import Settings as DrillSettings
 
     from .simulation_sources import WrittenSources
 

@@ -10,27 +10,27 @@ from functools import cached_property
 from pathlib import Path
 from typing import Final, NamedTuple
 
-from stowplan_autoscaling.edits.edit import Identity
-from stowplan_autoscaling.fitting import Change, History, Settings
-from stowplan_autoscaling.fitting.directory import CURRENT, HEADER, SIMULATION_FILE
-from stowplan_autoscaling.fitting.kept import KeptFit
-from stowplan_autoscaling.fitting.output import Output
-from stowplan_autoscaling.fitting.simulation import candidate_of
-from stowplan_autoscaling.fitting.snapshot import Object
+from stowplan_autoscaling.cosim.edits.edit import Identity
+from stowplan_autoscaling.cosim.loading.load import LoadedSimulation, load_document
+from stowplan_autoscaling.cosim.loading.manifests import Files, Manifests
+from stowplan_autoscaling.cosim.loading.owners import at
+from stowplan_autoscaling.cosim.loading.schedulers.assigning import users_of
+from stowplan_autoscaling.cosim.loading.schedulers.credentials import withheld
+from stowplan_autoscaling.cosim.loading.schedulers.running import running_schedulers, snapshot_data, with_snapshot_data
 from stowplan_autoscaling.inputs import config_maps
 from stowplan_autoscaling.inputs.formats.yaml_writer import dumped
 from stowplan_autoscaling.inputs.scheduler_files import in_v1
-from stowplan_autoscaling.loading.load import LoadedSimulation, load_document
-from stowplan_autoscaling.loading.manifests import Files, Manifests
-from stowplan_autoscaling.loading.owners import at
-from stowplan_autoscaling.loading.schedulers.assigning import users_of
-from stowplan_autoscaling.loading.schedulers.credentials import withheld
-from stowplan_autoscaling.loading.schedulers.running import running_schedulers, snapshot_data, with_snapshot_data
-from stowplan_autoscaling.spec.run import OF_OPERATOR
-from stowplan_autoscaling.spec.simulation import API_VERSION, KIND
-from stowplan_autoscaling.tuning.document import relocated
+from stowplan_autoscaling.inputs.spec.run import OF_OPERATOR
+from stowplan_autoscaling.inputs.spec.simulation import API_VERSION, KIND
+from stowplan_autoscaling.questions.fitting import Change, History, Settings
+from stowplan_autoscaling.questions.fitting.directory import CURRENT, HEADER, SIMULATION_FILE
+from stowplan_autoscaling.questions.fitting.kept import KeptFit
+from stowplan_autoscaling.questions.fitting.output import Output
+from stowplan_autoscaling.questions.fitting.simulation import candidate_of
+from stowplan_autoscaling.questions.fitting.snapshot import Object
+from stowplan_autoscaling.questions.tune.document import relocated
 from stowplan_operator.resources.documents import configuration_of
-from stowplan_operator.snapshot.redaction import redact
+from stowplan_operator.sources.snapshot.redaction import redact
 from stowplan_scheduler.defaulting import DEFAULT_SCHEDULER_NAME
 from stowplan_scheduler.framework.handle import PluginFactory
 

@@ -7,10 +7,10 @@ from contextlib import contextmanager
 from dataclasses import dataclass, field
 from pathlib import Path
 
-from stowplan_autoscaling.runs.executors.executor import Executor, Silent
-from stowplan_autoscaling.runs.executors.runner import Progress
-from stowplan_autoscaling.tuning.result import TuningReport
-from stowplan_autoscaling.tuning.rules import Budget, Rules
+from stowplan_autoscaling.questions.runs.executors.executor import Executor, Silent
+from stowplan_autoscaling.questions.runs.executors.runner import Progress
+from stowplan_autoscaling.questions.tune.result import TuningReport
+from stowplan_autoscaling.questions.tune.rules import Budget, Rules
 from stowplan_scheduler.plugins.registry import load_third_party
 
 from .advice import write_page

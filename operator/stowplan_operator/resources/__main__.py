@@ -6,7 +6,7 @@ import sys
 from pathlib import Path
 
 from stowplan_autoscaling.inputs.formats.atomic import replace_file
-from stowplan_autoscaling.spec.schema import schema_text
+from stowplan_autoscaling.inputs.spec.schema import schema_text
 
 from .definitions import KINDS, definition_text
 from .reference import profile_reference

@@ -11,7 +11,7 @@ from collections.abc import Iterator, Mapping, Sequence
 from contextlib import suppress
 from typing import Any, Final
 
-from stowplan_autoscaling.spec.errors import near
+from stowplan_autoscaling.inputs.spec.errors import near
 from stowplan_scheduler.config import ConfigurationError
 from stowplan_scheduler.config.args_validation import args_errors
 from stowplan_scheduler.config.decode import decode_configuration

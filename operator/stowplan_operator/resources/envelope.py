@@ -7,7 +7,7 @@ from typing import Annotated, Any, Final, Literal
 from pydantic import AfterValidator, BaseModel, ConfigDict, Field
 from pydantic.alias_generators import to_camel
 
-from stowplan_autoscaling.spec.base import FromList, Part, needed, option, parts
+from stowplan_autoscaling.inputs.spec.base import FromList, Part, needed, option, parts
 
 from .names import check_subdomain
 

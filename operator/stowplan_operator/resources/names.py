@@ -6,7 +6,7 @@ import re
 from typing import Final
 
 from stowplan_autoscaling.inputs.errors import shown
-from stowplan_autoscaling.spec.values import problem
+from stowplan_autoscaling.inputs.spec.values import problem
 
 DNS_LABEL: Final = r"^[a-z0-9]([-a-z0-9]*[a-z0-9])?$"
 DNS_SUBDOMAIN: Final = r"^[a-z0-9]([-a-z0-9]*[a-z0-9])?(\.[a-z0-9]([-a-z0-9]*[a-z0-9])?)*$"

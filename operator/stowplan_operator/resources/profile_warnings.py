@@ -6,8 +6,8 @@ from collections.abc import Iterator, Mapping, Sequence
 from difflib import get_close_matches
 from typing import Any, Final
 
+from stowplan_autoscaling.cosim.loading.schedulers.weights import MORE_WEIGHT, weak_packing
 from stowplan_autoscaling.inputs.errors import shown
-from stowplan_autoscaling.loading.schedulers.weights import MORE_WEIGHT, weak_packing
 from stowplan_scheduler.config import BUNDLED, REGISTRY, EffectiveProfile, effective_profiles, load_configuration
 from stowplan_scheduler.config.filters import ignored_resources
 from stowplan_scheduler.config.plugin_args import (

@@ -15,7 +15,7 @@ from pydantic import ValidationError
 
 from stowplan_autoscaling.inputs.decode import without_nulls
 from stowplan_autoscaling.inputs.errors import shown
-from stowplan_autoscaling.spec.errors import field_errors
+from stowplan_autoscaling.inputs.spec.errors import field_errors
 
 from .envelope import API_VERSION
 from .problems import ProfileError, ProfileProblem, refuse

@@ -7,7 +7,7 @@ from __future__ import annotations
 
 from typing import Final
 
-from stowplan_autoscaling.spec.schema import reference_text
+from stowplan_autoscaling.inputs.spec.schema import reference_text
 
 from .scheduler_profile import SchedulerProfile
 

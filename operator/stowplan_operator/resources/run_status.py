@@ -6,7 +6,7 @@ from typing import Annotated, Final
 
 from pydantic import Field
 
-from stowplan_autoscaling.spec.base import FromList, Part, needed, option, parts
+from stowplan_autoscaling.inputs.spec.base import FromList, Part, needed, option, parts
 
 from .envelope import MAX_NAME
 

@@ -7,9 +7,9 @@ from collections.abc import Mapping
 from contextlib import suppress
 from typing import Any, Final
 
+from stowplan_autoscaling.cosim.loading.owners import at, put
+from stowplan_autoscaling.cosim.loading.schema.plugin_args import masked_configuration, masked_profile
 from stowplan_autoscaling.inputs.leaves import Object
-from stowplan_autoscaling.loading.owners import at, put
-from stowplan_autoscaling.loading.schema.plugin_args import masked_configuration, masked_profile
 
 from .profile_status import LONGEST_SPEC
 

@@ -7,8 +7,8 @@ from __future__ import annotations
 
 from typing import Final, Literal
 
-from stowplan_autoscaling.spec.base import Part, needed, option, parts
-from stowplan_autoscaling.spec.simulation import KIND, SimulationSpec
+from stowplan_autoscaling.inputs.spec.base import Part, needed, option, parts
+from stowplan_autoscaling.inputs.spec.simulation import KIND, SimulationSpec
 
 from .envelope import Conditions, ModelStatus, ObjectMeta
 from .run_status import LastResult, RunResult, Summary

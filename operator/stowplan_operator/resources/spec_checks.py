@@ -10,7 +10,7 @@ from collections.abc import Iterator, Sequence
 from typing import Final
 
 from stowplan_autoscaling.inputs.errors import shown
-from stowplan_autoscaling.spec.base import duplicate
+from stowplan_autoscaling.inputs.spec.base import duplicate
 
 from .problems import ProfileProblem
 from .scheduler_profile import ALL, DEFAULT_SCHEDULER, FIT, PluginEntry, Plugins, PluginSet, SchedulerProfileSpec

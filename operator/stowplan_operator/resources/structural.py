@@ -13,8 +13,8 @@ from typing import Any, Final
 
 from pydantic import BaseModel
 
-from stowplan_autoscaling.spec.errors import model_of_field
-from stowplan_autoscaling.spec.schema import model_schema
+from stowplan_autoscaling.inputs.spec.errors import model_of_field
+from stowplan_autoscaling.inputs.spec.schema import model_schema
 
 from .cel_rules import Rule
 

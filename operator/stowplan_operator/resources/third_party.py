@@ -9,7 +9,7 @@ from __future__ import annotations
 from collections.abc import Iterator, Mapping
 from typing import Any
 
-from stowplan_autoscaling.loading.schema.plugin_args import masked_quotes
+from stowplan_autoscaling.cosim.loading.schema.plugin_args import masked_quotes
 from stowplan_scheduler.config import effective_profiles, load_configuration
 from stowplan_scheduler.framework.cluster import Stores
 from stowplan_scheduler.framework.handle import PluginFactory, PluginHandle

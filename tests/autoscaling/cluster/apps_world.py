@@ -8,6 +8,7 @@ from typing import Any
 from msgspec.structs import replace
 
 from autoscaling.cluster.small_world import START, World
+from stowplan_autoscaling.base.kernel import SECOND
 from stowplan_autoscaling.cluster.client import Client
 from stowplan_autoscaling.cluster.controllers.deployment import DeploymentController
 from stowplan_autoscaling.cluster.controllers.deployment.revisions import REVISION
@@ -26,7 +27,6 @@ from stowplan_autoscaling.cluster.objects.apps import (
 from stowplan_autoscaling.cluster.objects.conditions import condition_of
 from stowplan_autoscaling.cluster.pods import RUNNING, TRUE, ClusterPod
 from stowplan_autoscaling.cluster.work_queue import TokenBucket
-from stowplan_autoscaling.kernel import SECOND
 from stowplan_scheduler.objects import (
     Container,
     LabelSelector,

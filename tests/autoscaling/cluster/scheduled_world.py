@@ -8,10 +8,10 @@ from msgspec.structs import replace
 
 from autoscaling.cluster.small_world import START, World, make_node, make_pod
 from conformance.drivers.scheduler.scenario import First
+from stowplan_autoscaling.base.kernel import MILLISECOND
 from stowplan_autoscaling.cluster.objects.nodes import Node
 from stowplan_autoscaling.cluster.pods import RUNNING, ClusterPod
 from stowplan_autoscaling.cluster.scheduling import SchedulerProcess
-from stowplan_autoscaling.kernel import MILLISECOND
 from stowplan_scheduler.config import load_configuration
 from stowplan_scheduler.defaulting import default_pod
 from stowplan_scheduler.effects import Effect

@@ -7,6 +7,7 @@ from typing import Any
 
 from msgspec.structs import replace
 
+from stowplan_autoscaling.base.kernel import SECOND, Kernel
 from stowplan_autoscaling.cluster.api_server import ApiServer
 from stowplan_autoscaling.cluster.client import Client
 from stowplan_autoscaling.cluster.feed import ChangeFeed
@@ -15,7 +16,6 @@ from stowplan_autoscaling.cluster.objects.apps import ReplicaSet, ReplicaSetSpec
 from stowplan_autoscaling.cluster.objects.nodes import Node
 from stowplan_autoscaling.cluster.pods import PENDING, RUNNING, ClusterPod
 from stowplan_autoscaling.cluster.work_queue import TokenBucket
-from stowplan_autoscaling.kernel import SECOND, Kernel
 from stowplan_scheduler.objects import (
     Container,
     LabelSelector,

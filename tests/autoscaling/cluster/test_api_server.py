@@ -8,10 +8,10 @@ import pytest
 from msgspec.structs import replace
 
 from autoscaling.cluster.small_world import START, World, make_node, make_pod
+from stowplan_autoscaling.base.kernel import SECOND
 from stowplan_autoscaling.cluster.errors import AlreadyExistsError, ConflictError, ForbiddenError, NotFoundError
 from stowplan_autoscaling.cluster.objects.apps import Deployment, DeploymentSpec, DeploymentStatus
 from stowplan_autoscaling.cluster.pods import RUNNING, SUCCEEDED, TRUE, ClusterPod
-from stowplan_autoscaling.kernel import SECOND
 from stowplan_scheduler.objects import ObjectMeta, Pod, PodCondition, PodStatus, key_of
 from stowplan_scheduler.timestamps import format_time
 

@@ -10,10 +10,10 @@ from hypothesis import strategies as st
 from msgspec.structs import replace
 
 from autoscaling.cluster.small_world import START, make_pod
+from stowplan_autoscaling.base.kernel import MILLISECOND, SECOND
 from stowplan_autoscaling.cluster import deletion_order
 from stowplan_autoscaling.cluster.deletion_order import DELETION_COST, choose_victims, deletion_cost
 from stowplan_autoscaling.cluster.pods import FALSE, PENDING, RUNNING, TRUE, ClusterPod
-from stowplan_autoscaling.kernel import MILLISECOND, SECOND
 from stowplan_scheduler.objects import PodStatus
 
 NOW = START + 10_000 * SECOND

@@ -6,10 +6,10 @@ import pytest
 from msgspec.structs import replace
 
 from autoscaling.cluster.small_world import World, make_pod
+from stowplan_autoscaling.base.kernel import MILLISECOND, SECOND
 from stowplan_autoscaling.cluster.controllers.disruption import DisruptionController
 from stowplan_autoscaling.cluster.objects.apps import Deployment, DeploymentSpec, ReplicaSet, ReplicaSetSpec
 from stowplan_autoscaling.cluster.objects.policy import PodDisruptionBudget, PodDisruptionBudgetSpec
-from stowplan_autoscaling.kernel import MILLISECOND, SECOND
 from stowplan_scheduler.objects import LabelSelector, ObjectMeta, OwnerReference, PodCondition
 from stowplan_scheduler.timestamps import format_time
 

@@ -6,11 +6,11 @@ import pytest
 from msgspec.structs import replace
 
 from autoscaling.cluster.small_world import START, World, make_node, make_pod
+from stowplan_autoscaling.base.kernel import SECOND
 from stowplan_autoscaling.cluster.controllers.disruption import DisruptionController
 from stowplan_autoscaling.cluster.drain import Drain
 from stowplan_autoscaling.cluster.errors import ApiError, ForbiddenError, NotFoundError
 from stowplan_autoscaling.cluster.eviction import EvictionRefusedError, evict
-from stowplan_autoscaling.kernel import SECOND
 from stowplan_scheduler.objects import OwnerReference
 from support.budgets import add_budget, guard
 

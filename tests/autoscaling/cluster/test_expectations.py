@@ -5,8 +5,8 @@ from __future__ import annotations
 import pytest
 
 from autoscaling.cluster.small_world import START, World, make_pod
+from stowplan_autoscaling.base.kernel import SECOND
 from stowplan_autoscaling.cluster.expectations import TIMEOUT, Expectations, StaleReadError, WriteRecord
-from stowplan_autoscaling.kernel import SECOND
 
 
 def test_nothing_expected_holds_nobody_up() -> None:

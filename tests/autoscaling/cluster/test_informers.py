@@ -9,11 +9,11 @@ from hypothesis import strategies as st
 from msgspec.structs import replace
 
 from autoscaling.cluster.small_world import World, make_node, make_pod
+from stowplan_autoscaling.base.kernel import MILLISECOND, SECOND
 from stowplan_autoscaling.cluster.feed import Change, ChangeType
 from stowplan_autoscaling.cluster.informers import GONE, MADE, Informers
 from stowplan_autoscaling.cluster.pods import FAILED, FALSE, PENDING, RUNNING, SUCCEEDED, TRUE, ClusterPod
 from stowplan_autoscaling.cluster.selector_index import SelectorIndex
-from stowplan_autoscaling.kernel import MILLISECOND, SECOND
 from stowplan_scheduler.objects import LabelSelector, ObjectMeta, OwnerReference, PodStatus
 from stowplan_scheduler.selectors import LabelQuery
 

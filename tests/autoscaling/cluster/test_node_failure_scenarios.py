@@ -7,6 +7,8 @@ from typing import Any
 from msgspec.structs import replace
 
 from autoscaling.cluster.small_world import START, World, make_node
+from stowplan_autoscaling.base.kernel import SECOND
+from stowplan_autoscaling.base.streams import Streams
 from stowplan_autoscaling.cluster.admission import Admission
 from stowplan_autoscaling.cluster.controllers.deployment import DeploymentController
 from stowplan_autoscaling.cluster.controllers.disruption import DisruptionController
@@ -21,8 +23,6 @@ from stowplan_autoscaling.cluster.objects.apps import Deployment, DeploymentSpec
 from stowplan_autoscaling.cluster.objects.policy import PodDisruptionBudget, PodDisruptionBudgetSpec
 from stowplan_autoscaling.cluster.objects.stateful_set import StatefulSet, StatefulSetSpec
 from stowplan_autoscaling.cluster.pods import RUNNING, ClusterPod
-from stowplan_autoscaling.kernel import SECOND
-from stowplan_autoscaling.streams import Streams
 from stowplan_scheduler.objects import Container, LabelSelector, NodeCondition, ObjectMeta, PodSpec, PodTemplateSpec
 
 READY = (NodeCondition(type="Ready", status="True"),)

@@ -10,6 +10,8 @@ from hypothesis import strategies as st
 from msgspec.structs import replace
 
 from autoscaling.cluster.small_world import START, World, make_node, make_pod
+from stowplan_autoscaling.base.kernel import SECOND
+from stowplan_autoscaling.base.streams import Streams
 from stowplan_autoscaling.cluster.controllers.node_lifecycle import NodeLifecycleController
 from stowplan_autoscaling.cluster.controllers.node_lifecycle.passes import PassTimes
 from stowplan_autoscaling.cluster.controllers.node_lifecycle.zones import (
@@ -21,8 +23,6 @@ from stowplan_autoscaling.cluster.controllers.node_lifecycle.zones import (
 from stowplan_autoscaling.cluster.controllers.taint_eviction import TaintEvictionController
 from stowplan_autoscaling.cluster.node_faults import NodeFaults
 from stowplan_autoscaling.cluster.objects.nodes import Node
-from stowplan_autoscaling.kernel import SECOND
-from stowplan_autoscaling.streams import Streams
 from stowplan_scheduler.objects import NodeCondition, Taint, Toleration
 
 READY = (NodeCondition(type="Ready", status="True"),)

@@ -4,10 +4,10 @@ from __future__ import annotations
 
 from msgspec.structs import replace
 
+from stowplan_autoscaling.base.kernel import SECOND, Kernel
 from stowplan_autoscaling.cluster.api_server import ApiServer
 from stowplan_autoscaling.cluster.feed import ChangeFeed
 from stowplan_autoscaling.cluster.pods import ClusterPod
-from stowplan_autoscaling.kernel import SECOND, Kernel
 from stowplan_scheduler.objects import ObjectMeta, PodSpec
 
 

@@ -10,6 +10,7 @@ from hypothesis import strategies as st
 from msgspec.structs import replace
 
 from autoscaling.cluster.small_world import START, World, make_pod
+from stowplan_autoscaling.base.kernel import MILLISECOND
 from stowplan_autoscaling.cluster.admission import Admission
 from stowplan_autoscaling.cluster.controllers.deployment import DeploymentController
 from stowplan_autoscaling.cluster.controllers.replica_set import ReplicaSetController
@@ -17,7 +18,6 @@ from stowplan_autoscaling.cluster.controllers.resource_quota import ResourceQuot
 from stowplan_autoscaling.cluster.errors import ForbiddenError
 from stowplan_autoscaling.cluster.objects.apps import Deployment, DeploymentSpec
 from stowplan_autoscaling.cluster.objects.quota import ResourceQuota, ResourceQuotaSpec
-from stowplan_autoscaling.kernel import MILLISECOND
 from stowplan_scheduler.objects import (
     Container,
     LabelSelector,

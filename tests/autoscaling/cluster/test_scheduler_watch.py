@@ -6,9 +6,9 @@ from msgspec.structs import replace
 
 from autoscaling.cluster.scheduled_world import Scheduled, node, pod
 from autoscaling.cluster.small_world import World, make_pod
+from stowplan_autoscaling.base.kernel import MILLISECOND
 from stowplan_autoscaling.cluster.feed import Change
 from stowplan_autoscaling.cluster.pods import SUCCEEDED
-from stowplan_autoscaling.kernel import MILLISECOND
 from stowplan_scheduler.effects import AttemptFailed
 
 

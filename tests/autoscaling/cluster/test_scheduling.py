@@ -8,7 +8,7 @@ import pytest
 from msgspec.structs import replace
 
 from autoscaling.cluster.scheduled_world import Scheduled, node, pod
-from stowplan_autoscaling.kernel import MILLISECOND
+from stowplan_autoscaling.base.kernel import MILLISECOND
 from stowplan_scheduler.effects import AttemptFailed, Observe
 from stowplan_scheduler.objects import PodStatus
 

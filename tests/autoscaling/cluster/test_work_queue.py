@@ -8,9 +8,9 @@ import pytest
 from hypothesis import given
 from hypothesis import strategies as st
 
+from stowplan_autoscaling.base.kernel import MILLISECOND, SECOND, Kernel
 from stowplan_autoscaling.cluster.errors import ApiError
 from stowplan_autoscaling.cluster.work_queue import TokenBucket, WorkQueue
-from stowplan_autoscaling.kernel import MILLISECOND, SECOND, Kernel
 
 START = 1_000 * SECOND
 

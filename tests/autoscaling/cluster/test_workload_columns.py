@@ -11,15 +11,15 @@ from hypothesis import strategies as st
 from msgspec.structs import replace
 
 from autoscaling.cluster.small_world import START, World, make_pod
-from autoscaling.hpa.builders import RULES, cpu, hpa
+from autoscaling.demand.hpa.builders import RULES, cpu, hpa
+from stowplan_autoscaling.base.kernel import SECOND
 from stowplan_autoscaling.cluster.pods import FAILED, FALSE, PENDING, RUNNING, TRUE, ClusterPod
 from stowplan_autoscaling.cluster.selector_index import SelectorIndex
-from stowplan_autoscaling.hpa.metrics import PodMetric
-from stowplan_autoscaling.hpa.plan import HPAPlan
-from stowplan_autoscaling.hpa.pod_columns import PodColumns, SampleColumns
-from stowplan_autoscaling.hpa.totals import totals_of
-from stowplan_autoscaling.hpa.workload_columns import WorkloadColumns
-from stowplan_autoscaling.kernel import SECOND
+from stowplan_autoscaling.demand.hpa.metrics import PodMetric
+from stowplan_autoscaling.demand.hpa.plan import HPAPlan
+from stowplan_autoscaling.demand.hpa.pod_columns import PodColumns, SampleColumns
+from stowplan_autoscaling.demand.hpa.totals import totals_of
+from stowplan_autoscaling.demand.hpa.workload_columns import WorkloadColumns
 from stowplan_scheduler.objects import LabelSelector, PodStatus
 from stowplan_scheduler.selectors import LabelQuery
 from support.sweeps import sampled

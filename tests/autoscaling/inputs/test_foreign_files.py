@@ -2,8 +2,8 @@
 
 import pytest
 
-from stowplan_autoscaling.fitting import Settings, fit, read_objects
 from stowplan_autoscaling.inputs import InputError
+from stowplan_autoscaling.questions.fitting import Settings, fit, read_objects
 
 NODE = "{apiVersion: v1, kind: Node, metadata: {name: a}, status: {allocatable: {cpu: 8}}}"
 CUT_LIST = "apiVersion: v1\nitems:\n- apiVersion: v1\n  kind: Pod\n  metadata:\n    name: "

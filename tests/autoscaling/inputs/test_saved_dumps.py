@@ -9,8 +9,8 @@ import shutil
 import pytest
 import yaml
 
-from stowplan_autoscaling.fitting import read_objects
 from stowplan_autoscaling.inputs.errors import InputError
+from stowplan_autoscaling.questions.fitting import read_objects
 
 NODES = {"apiVersion": "v1", "kind": "NodeList", "items": [{"metadata": {"name": "a"}}]}
 LOGS = (

@@ -5,7 +5,16 @@ from __future__ import annotations
 import msgspec
 import pytest
 
-from autoscaling.cosim.volume_scenes import EBS, EBS_ZONE, ZONE, claim, csi_node, storage_class, volume, zonal_node
+from autoscaling.cosim.engine.volume_scenes import (
+    EBS,
+    EBS_ZONE,
+    ZONE,
+    claim,
+    csi_node,
+    storage_class,
+    volume,
+    zonal_node,
+)
 from stowplan_autoscaling.inputs.decode import KINDS
 from stowplan_autoscaling.inputs.storage.drivers import ASSUMED_DRIVER, ASSUMED_FILE_DRIVER, terms_of
 from stowplan_autoscaling.inputs.storage.objects import complete_storage

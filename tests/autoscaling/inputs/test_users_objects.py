@@ -5,10 +5,10 @@ from __future__ import annotations
 import pytest
 import yaml
 
-from autoscaling.cosim.scenes import deployment, hpa, node, rollout, scene
+from autoscaling.cosim.engine.scenes import deployment, hpa, node, rollout, scene
+from stowplan_autoscaling.cosim.loading.load import load_simulation
 from stowplan_autoscaling.inputs import InputError
 from stowplan_autoscaling.inputs.load import load_cluster
-from stowplan_autoscaling.loading.load import load_simulation
 from support.simulations import write
 
 

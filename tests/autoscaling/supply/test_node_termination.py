@@ -8,8 +8,8 @@ from typing import Any
 from msgspec.structs import replace
 
 from autoscaling.cluster.small_world import World, make_node, make_pod
+from stowplan_autoscaling.base.kernel import SECOND
 from stowplan_autoscaling.cluster.pods import RUNNING, ClusterPod
-from stowplan_autoscaling.kernel import SECOND
 from stowplan_autoscaling.supply.loops.node_termination import NodeTermination
 from stowplan_scheduler.objects import OwnerReference, PodStatus, Toleration
 

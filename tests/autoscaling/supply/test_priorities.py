@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from stowplan_autoscaling.spec.node_pools import NodePool
+from stowplan_autoscaling.inputs.spec.node_pools import NodePool
 from stowplan_autoscaling.supply.cluster_autoscaler.expanders.priority import parse_priorities
 from stowplan_autoscaling.supply.loops.autoscaler_setup import priorities_of
 from stowplan_autoscaling.supply.pools import Pool

@@ -6,14 +6,14 @@ from typing import Any
 
 import pytest
 
+from stowplan_autoscaling.base.kernel import MINUTE, SECOND, Kernel
+from stowplan_autoscaling.base.streams import Streams
 from stowplan_autoscaling.cluster.api_server import ApiServer
 from stowplan_autoscaling.cluster.controllers.node_lifecycle.conditions import as_unknown
 from stowplan_autoscaling.cluster.feed import ChangeFeed
 from stowplan_autoscaling.cluster.kubelet.kubelets import Kubelets
 from stowplan_autoscaling.cluster.node_faults import NodeFaults
-from stowplan_autoscaling.kernel import MINUTE, SECOND, Kernel
-from stowplan_autoscaling.spec.node_pools import NodePool, ProviderSpec
-from stowplan_autoscaling.streams import Streams
+from stowplan_autoscaling.inputs.spec.node_pools import NodePool, ProviderSpec
 from stowplan_autoscaling.supply.machines import Machine
 from stowplan_autoscaling.supply.pools import MachineType, Offer, Pool
 from stowplan_autoscaling.supply.provider import Provider

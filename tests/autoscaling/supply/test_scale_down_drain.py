@@ -8,7 +8,7 @@ from typing import Any
 from msgspec.structs import replace
 
 from autoscaling.cluster.small_world import START, World
-from stowplan_autoscaling.kernel import MINUTE, SECOND
+from stowplan_autoscaling.base.kernel import MINUTE, SECOND
 from stowplan_autoscaling.supply.cluster_autoscaler.decisions import DeleteNode
 from stowplan_autoscaling.supply.loops.scale_down_drain import ScaleDownDrain
 from stowplan_scheduler.framework.pod_info import PodInterner

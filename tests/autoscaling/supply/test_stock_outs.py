@@ -4,8 +4,8 @@ from __future__ import annotations
 
 from typing import Any
 
-from stowplan_autoscaling.kernel import MINUTE
-from stowplan_autoscaling.spec.node_pools import NodePool, StockOut
+from stowplan_autoscaling.base.kernel import MINUTE
+from stowplan_autoscaling.inputs.spec.node_pools import NodePool, StockOut
 from stowplan_autoscaling.supply.pools import MachineType, Offer, Pool
 from stowplan_autoscaling.supply.stock_outs import times_without_machines
 

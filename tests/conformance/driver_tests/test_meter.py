@@ -11,7 +11,7 @@ from autoscaling.cluster.small_world import make_pod
 from conformance.drivers.controllers.cluster_world import PodLife
 from conformance.drivers.controllers.meter import Measurement, Meter
 from conformance.drivers.controllers.points import Usage, UsageSpec
-from stowplan_autoscaling.kernel import MILLISECOND, SECOND
+from stowplan_autoscaling.base.kernel import MILLISECOND, SECOND
 from support.sweeps import sampled
 
 USAGE: dict[str, tuple[Usage | None, ...]] = {

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from autoscaling.hpa.builders import SECOND
+from autoscaling.demand.hpa.builders import SECOND
 from conformance.drivers.controllers.hpa.sync_queue import SyncQueue
 
 

@@ -15,8 +15,8 @@ from stowplan_operator.api.client import ApiClient
 from stowplan_operator.api.connection import load_connection
 from stowplan_operator.api.errors import UnreachableError
 from stowplan_operator.handlers.kopf_thread import _session
-from stowplan_operator.prometheus import Client, proxy_endpoint
-from stowplan_operator.snapshot.listing import Lister
+from stowplan_operator.sources.prometheus import Client, proxy_endpoint
+from stowplan_operator.sources.snapshot.listing import Lister
 from support.certificates import self_signed
 
 USER = {

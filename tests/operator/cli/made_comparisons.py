@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from msgspec.structs import replace
 
-from stowplan_autoscaling.runs.storage.comparison import (
+from stowplan_autoscaling.questions.runs.storage.comparison import (
     SCHEMA,
     Band,
     CandidateReport,

@@ -4,8 +4,7 @@ import io
 
 import pytest
 
-from stowplan_autoscaling.report.answer import Picture, answer_section
-from stowplan_autoscaling.text.blocks import (
+from stowplan_autoscaling.base.text.blocks import (
     Answer,
     Cell,
     Column,
@@ -15,7 +14,8 @@ from stowplan_autoscaling.text.blocks import (
     Paragraph,
     Table,
 )
-from stowplan_autoscaling.text.markdown import markdown
+from stowplan_autoscaling.base.text.markdown import markdown
+from stowplan_autoscaling.questions.report.answer import Picture, answer_section
 from stowplan_operator.cli.output.answer import print_answer
 
 CARD = FindingCard(

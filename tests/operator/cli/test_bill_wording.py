@@ -4,13 +4,13 @@ from types import SimpleNamespace
 
 import pytest
 
-from stowplan_autoscaling.answer.parts import MONTHLY, ranking_table
-from stowplan_autoscaling.answer.payback import _cost, _costs, _measured
-from stowplan_autoscaling.answer.restarts import bill_sentences, surge_advice
-from stowplan_autoscaling.judge.verdicts.statistics import band, paired
-from stowplan_autoscaling.judge.verdicts.subject import Subject
-from stowplan_autoscaling.results.cost_choice import CostChoice
-from stowplan_autoscaling.runs.storage.comparison import Control
+from stowplan_autoscaling.cosim.results.cost_choice import CostChoice
+from stowplan_autoscaling.questions.answer.parts import MONTHLY, ranking_table
+from stowplan_autoscaling.questions.answer.payback import _cost, _costs, _measured
+from stowplan_autoscaling.questions.answer.restarts import bill_sentences, surge_advice
+from stowplan_autoscaling.questions.judge.verdicts.statistics import band, paired
+from stowplan_autoscaling.questions.judge.verdicts.subject import Subject
+from stowplan_autoscaling.questions.runs.storage.comparison import Control
 
 from .made_comparisons import candidate, comparison, metric
 

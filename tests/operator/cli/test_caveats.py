@@ -5,8 +5,8 @@ from pathlib import Path
 
 import pytest
 
-from stowplan_autoscaling.diff.effects import Changes
-from stowplan_autoscaling.judge.confidence.minor_caveats import minor_gaps, notable_warnings
+from stowplan_autoscaling.questions.diff.effects import Changes
+from stowplan_autoscaling.questions.judge.confidence.minor_caveats import minor_gaps, notable_warnings
 from stowplan_autoscaling.resources import load_simulation
 from support.commands import invoke
 from support.eks_dump import template, workload

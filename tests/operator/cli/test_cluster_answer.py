@@ -8,9 +8,9 @@ import pytest
 from click.testing import CliRunner
 from msgspec.structs import replace
 
-from stowplan_autoscaling.answer.change_answer import answer_of
-from stowplan_autoscaling.experiment.comparison import read_comparison
-from stowplan_autoscaling.text.markdown import markdown
+from stowplan_autoscaling.base.text.markdown import markdown
+from stowplan_autoscaling.questions.answer.change_answer import answer_of
+from stowplan_autoscaling.questions.plan.comparison import read_comparison
 from stowplan_operator.cli import cli
 from stowplan_operator.cli.options.repeating import repeated_options
 from stowplan_operator.cli.plan import INPUT_NAMES

@@ -22,7 +22,7 @@ import yaml
 from click.testing import CliRunner, Result
 
 from stowplan_autoscaling.experiment import read_comparison
-from stowplan_autoscaling.runs.storage.comparison import ComparisonReport, Finding
+from stowplan_autoscaling.questions.runs.storage.comparison import ComparisonReport, Finding
 from stowplan_operator.cli import cli
 from stowplan_operator.cli.output.compare_tables import print_comparison
 from stowplan_operator.cli.output.progress import progress

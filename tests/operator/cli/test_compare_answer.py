@@ -8,11 +8,13 @@ import pytest
 from markdown_it import MarkdownIt
 from msgspec.structs import replace
 
-from stowplan_autoscaling.answer.change_answer import answer_of
-from stowplan_autoscaling.answer.explanations import change_explanations, replicas_for_requests
-from stowplan_autoscaling.answer.parts import ranking_table
-from stowplan_autoscaling.results.notes import note
-from stowplan_autoscaling.runs.storage.comparison import (
+from stowplan_autoscaling.base.text.blocks import Answer, Paragraph
+from stowplan_autoscaling.base.text.markdown import escaped, markdown
+from stowplan_autoscaling.cosim.results.notes import note
+from stowplan_autoscaling.questions.answer.change_answer import answer_of
+from stowplan_autoscaling.questions.answer.explanations import change_explanations, replicas_for_requests
+from stowplan_autoscaling.questions.answer.parts import ranking_table
+from stowplan_autoscaling.questions.runs.storage.comparison import (
     Finding,
     Rank,
     SettingReport,
@@ -20,8 +22,6 @@ from stowplan_autoscaling.runs.storage.comparison import (
     WorkloadEffect,
     WorkloadSize,
 )
-from stowplan_autoscaling.text.blocks import Answer, Paragraph
-from stowplan_autoscaling.text.markdown import escaped, markdown
 from stowplan_operator.cli.output.answer import print_answer
 from stowplan_operator.cli.output.compare_tables import print_comparison
 from support.comparisons import BACKTEST

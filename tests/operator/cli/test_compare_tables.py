@@ -7,7 +7,7 @@ from io import StringIO
 import pytest
 from msgspec.structs import replace
 
-from stowplan_autoscaling.runs.storage.comparison import (
+from stowplan_autoscaling.questions.runs.storage.comparison import (
     ComparisonReport,
     CurveReport,
     Finding,

@@ -7,9 +7,9 @@ import pytest
 import yaml
 from click.testing import CliRunner
 
-from autoscaling.cosim.scenes import deployment, node, play, scene
-from stowplan_autoscaling.results.findings import finding
-from stowplan_autoscaling.results.report import FindingCost
+from autoscaling.cosim.engine.scenes import deployment, node, play, scene
+from stowplan_autoscaling.cosim.results.findings import finding
+from stowplan_autoscaling.cosim.results.report import FindingCost
 from stowplan_operator.cli import cli
 from stowplan_operator.cli.output.run_tables import print_run
 from support.kept_nodes import pdb, web

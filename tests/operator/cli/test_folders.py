@@ -4,10 +4,10 @@ import json
 
 import yaml
 
-from autoscaling.cosim.scenes import play
-from autoscaling.pools.objects import dumped, node_pool
+from autoscaling.cosim.engine.scenes import play
+from autoscaling.cosim.loading.pools.objects import dumped, node_pool
+from stowplan_autoscaling.cosim.loading.load import load_simulation
 from stowplan_autoscaling.inputs.load import load_cluster
-from stowplan_autoscaling.loading.load import load_simulation
 from stowplan_autoscaling.results import PodRecord
 from stowplan_operator.planning import Inputs, Proposal, prepared
 from support.eks_dump import Dump, workload

@@ -7,13 +7,13 @@ from io import StringIO
 import pytest
 from msgspec.structs import replace
 
-from stowplan_autoscaling.answer.change_answer import answer_of
-from stowplan_autoscaling.prices.book import Commitment, Offering, PriceBook
-from stowplan_autoscaling.results.backtest import Backtest, BacktestFigure
-from stowplan_autoscaling.results.coverage import Coverage, GapReport
-from stowplan_autoscaling.results.review import FieldChange, ObjectChange, Review
-from stowplan_autoscaling.results.transition import Transition
-from stowplan_autoscaling.runs.storage.comparison import Rank, Ruling
+from stowplan_autoscaling.cosim.results.backtest import Backtest, BacktestFigure
+from stowplan_autoscaling.cosim.results.coverage import Coverage, GapReport
+from stowplan_autoscaling.cosim.results.review import FieldChange, ObjectChange, Review
+from stowplan_autoscaling.cosim.results.transition import Transition
+from stowplan_autoscaling.inputs.prices.book import Commitment, Offering, PriceBook
+from stowplan_autoscaling.questions.answer.change_answer import answer_of
+from stowplan_autoscaling.questions.runs.storage.comparison import Rank, Ruling
 from stowplan_operator.cli.output.answer import print_answer
 from stowplan_operator.planning.gate import statuses_of, tripped
 

@@ -7,11 +7,11 @@ from pathlib import Path
 import pytest
 import yaml
 
-from stowplan_autoscaling.fitting.migration.candidate import migrated
-from stowplan_autoscaling.fitting.output import Output
-from stowplan_autoscaling.judge.checks.migration import _lost_protection
-from stowplan_autoscaling.loading.load import load_simulation
-from stowplan_autoscaling.loading.queries.migration import KEPT_GROUP, without_memory_request
+from stowplan_autoscaling.cosim.loading.load import load_simulation
+from stowplan_autoscaling.cosim.loading.queries.migration import KEPT_GROUP, without_memory_request
+from stowplan_autoscaling.questions.fitting.migration.candidate import migrated
+from stowplan_autoscaling.questions.fitting.output import Output
+from stowplan_autoscaling.questions.judge.checks.migration import _lost_protection
 from support.commands import invoke
 from support.eks_dump import stored, template, workload
 from support.faults import labelled

@@ -15,9 +15,9 @@ from zipfile import ZipFile, is_zipfile
 import pytest
 
 from stowplan_autoscaling.inputs.config_maps import AUTOSCALER_STATUS
+from stowplan_operator.handlers.simulations.runner import live, running
+from stowplan_operator.handlers.simulations.runner.messages import Live, Request, Trial
 from stowplan_operator.handlers.simulations.runs import result_of
-from stowplan_operator.simulations import live, running
-from stowplan_operator.simulations.messages import Live, Request, Trial
 from stowplan_scheduler.framework.interface import Inputs, PerNodeScore
 from support.commands import invoke
 from support.drill_clusters import Cluster

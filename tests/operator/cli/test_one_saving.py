@@ -6,12 +6,12 @@ import shlex
 import msgspec
 import pytest
 
-from autoscaling.cosim.scenes import deployment, scene
+from autoscaling.cosim.engine.scenes import deployment, scene
 from stowplan_autoscaling.experiment import compare, plan_of
-from stowplan_autoscaling.experiment.comparison import read_comparison
-from stowplan_autoscaling.runs.executors.cell import folder_of
-from stowplan_autoscaling.runs.executors.runner import InProcess
-from stowplan_autoscaling.runs.measuring import read_measures, write_measures
+from stowplan_autoscaling.questions.plan.comparison import read_comparison
+from stowplan_autoscaling.questions.runs.executors.cell import folder_of
+from stowplan_autoscaling.questions.runs.executors.runner import InProcess
+from stowplan_autoscaling.questions.runs.measuring import read_measures, write_measures
 from support.commands import invoke
 from support.simulations import write
 

@@ -11,8 +11,8 @@ from stowplan_autoscaling.inputs.formats.atomic import replace_file, replacing
 from stowplan_autoscaling.inputs.formats.result_files import listing, write_result
 from stowplan_operator.cli.application import BadInput
 from stowplan_operator.cli.output_files import check_junit_file, check_snapshot_file
-from stowplan_operator.scaling_tests.junit import junit_xml
-from stowplan_operator.snapshot.writing import OPENING
+from stowplan_operator.cli.scaling_tests.junit import junit_xml
+from stowplan_operator.sources.snapshot.writing import OPENING
 from support.commands import invoke
 from support.pull_requests import CONFIG, NODE, workload
 

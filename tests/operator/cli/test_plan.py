@@ -8,8 +8,8 @@ import yaml
 
 from benchmarks.plan_accuracy import errors
 from conformance.differential import program_path
-from stowplan_autoscaling.fitting import read_objects
-from stowplan_autoscaling.loading.load import load_simulation
+from stowplan_autoscaling.cosim.loading.load import load_simulation
+from stowplan_autoscaling.questions.fitting import read_objects
 from stowplan_operator.resources.documents import configuration_of
 from support.commands import invoke
 from support.prometheus import serving

@@ -10,7 +10,11 @@ import yaml
 from support.pull_requests import workload
 
 ENGINE = (
-    *(f"stowplan_autoscaling.{name}" for name in ("cosim", "demand", "hpa", "supply", "loading.load", "tuning")),
+    "stowplan_autoscaling.cosim.engine",
+    "stowplan_autoscaling.cosim.loading.load",
+    "stowplan_autoscaling.demand",
+    "stowplan_autoscaling.questions.tune",
+    "stowplan_autoscaling.supply",
     "stowplan_scheduler.scheduler",
     "requests",
 )
@@ -31,9 +35,7 @@ def test_a_review_that_ends_at_the_diff_imports_no_engine(tmp_path):
     assert set(ENGINE) & set(done.stderr.split()) == set()
 
 
-@pytest.mark.parametrize(
-    "name", ["autoscaling.experiment", "autoscaling.fitting", "autoscaling.results", "operator.planning"]
-)
+@pytest.mark.parametrize("name", ["autoscaling.cosim", "autoscaling.questions.fitting", "operator.planning"])
 def test_a_lazy_package_has_all_that_it_exports(name):
     package = import_module(f"stowplan_{name}")
     assert [export for export in package.__all__ if not hasattr(package, export)] == []

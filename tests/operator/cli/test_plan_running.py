@@ -6,7 +6,7 @@ from contextlib import closing
 import pytest
 from click.testing import CliRunner
 
-from stowplan_autoscaling.runs.measures.run_tables import read_rows
+from stowplan_autoscaling.questions.runs.measures.run_tables import read_rows
 from stowplan_operator.cli import cli, comparison_run
 from support.dask_cluster import DaskCluster
 from support.recorded_cluster import Life, RecordedCluster

@@ -5,14 +5,14 @@ from pathlib import Path
 
 import pytest
 
-from stowplan_autoscaling.answer.repeating import set_options_beside
-from stowplan_autoscaling.results.report import FixEdit
+from stowplan_autoscaling.cosim.results.report import FixEdit
+from stowplan_autoscaling.questions.answer.repeating import set_options_beside
 from stowplan_operator.api.connection import load_connection
 from stowplan_operator.api.contexts import server_digest
 from stowplan_operator.cli.example import RECORDING, example_directory
 from stowplan_operator.cli.plan import INPUT_NAMES
 from stowplan_operator.cli.printed_commands import PrintedCommands
-from stowplan_operator.recording import Contents, Recording, anonymized, write_recording
+from stowplan_operator.sources.recording import Contents, Recording, anonymized, write_recording
 from support.commands import command_context, invoke
 from support.drill_clusters import Cluster
 from support.kubeconfigs import write_kubeconfig

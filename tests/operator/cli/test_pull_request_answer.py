@@ -3,16 +3,16 @@
 import pytest
 from msgspec.structs import replace
 
-from stowplan_autoscaling.answer.change_answer import answer_of
-from stowplan_autoscaling.judge.aggregation.reviewing import without_runs
-from stowplan_autoscaling.report.write import render
-from stowplan_autoscaling.results.notes import note
-from stowplan_autoscaling.results.report import FindingCost
-from stowplan_autoscaling.results.review import FieldChange, ObjectChange, Review, StaticFinding
-from stowplan_autoscaling.runs.storage.comparison import Finding, Rank, Ruling
-from stowplan_autoscaling.spec.gaps import new_gap
-from stowplan_autoscaling.text.blocks import Answer, Cell, Column, Listing, Table
-from stowplan_autoscaling.text.markdown import markdown
+from stowplan_autoscaling.base.text.blocks import Answer, Cell, Column, Listing, Table
+from stowplan_autoscaling.base.text.markdown import markdown
+from stowplan_autoscaling.cosim.results.notes import note
+from stowplan_autoscaling.cosim.results.report import FindingCost
+from stowplan_autoscaling.cosim.results.review import FieldChange, ObjectChange, Review, StaticFinding
+from stowplan_autoscaling.inputs.spec.gaps import new_gap
+from stowplan_autoscaling.questions.answer.change_answer import answer_of
+from stowplan_autoscaling.questions.judge.aggregation.reviewing import without_runs
+from stowplan_autoscaling.questions.report.write import render
+from stowplan_autoscaling.questions.runs.storage.comparison import Finding, Rank, Ruling
 from support.comparisons import BACKTEST
 
 from .made_comparisons import band, candidate, comparison, difference, metric

@@ -9,7 +9,7 @@ import pytest
 import yaml
 from click.testing import CliRunner
 
-from autoscaling.cosim.scenes import deployment, node, scene, visits
+from autoscaling.cosim.engine.scenes import deployment, node, scene, visits
 from stowplan_autoscaling.inputs import InputError
 from stowplan_autoscaling.inputs.load import load_cluster
 from stowplan_autoscaling.resources import load_simulation

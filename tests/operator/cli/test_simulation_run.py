@@ -20,9 +20,7 @@ import pytest
 import yaml
 from click.testing import CliRunner, Result
 
-from stowplan_autoscaling.resources import load_simulation
-from stowplan_autoscaling.results import FolderSink, NullSink
-from stowplan_autoscaling.results.report import (
+from stowplan_autoscaling.cosim.results.report import (
     AutoscalerReport,
     ContentionReport,
     CostReport,
@@ -37,6 +35,8 @@ from stowplan_autoscaling.results.report import (
     WaitingReport,
     WorkCounts,
 )
+from stowplan_autoscaling.resources import load_simulation
+from stowplan_autoscaling.results import FolderSink, NullSink
 from stowplan_operator.cli import cli, simulation_run
 from stowplan_operator.cli.output.console import console_of
 from stowplan_operator.cli.output.progress import Display

@@ -8,8 +8,8 @@ import yaml
 
 from benchmarks import usage_study
 from benchmarks.tune_study import Recording, played
-from stowplan_autoscaling.tuning.checks import Harm
-from stowplan_autoscaling.tuning.quick.saving import Saving
+from stowplan_autoscaling.questions.tune.checks import Harm
+from stowplan_autoscaling.questions.tune.quick.saving import Saving
 from support.commands import invoke
 from support.processes import CLI, python_piped
 from support.prometheus import serving
@@ -237,7 +237,7 @@ def test_advice_is_merged_into_a_component_once(source, tmp_path):
 
 def test_only_the_repairs_of_advice_that_showed_harm_are_merged(tmp_path, monkeypatch):
     saving = Saving(doubt="one run showed downtime", harms=[Harm("Deployment shop/web", "downtime got worse")])
-    monkeypatch.setattr("stowplan_autoscaling.tuning.quick.search.saving_of", lambda *_: saving)
+    monkeypatch.setattr("stowplan_autoscaling.questions.tune.quick.search.saving_of", lambda *_: saving)
     objects = [deployment("web"), deployment("idle"), deployment("starved", cpu="100m", memory="256Mi")]
     file = write(tmp_path, simulation(objects, [usage("web", 0.1), usage("idle", 0.1), usage("starved", 2)]))
     (tmp_path / "git").mkdir()

@@ -7,10 +7,10 @@ import pytest
 
 from stowplan_operator.api.labels import COMMON_LABELS, common_labels
 from stowplan_operator.handlers.simulations.jobs import _job_spec
+from stowplan_operator.handlers.simulations.runner.messages import Request
 from stowplan_operator.handlers.workers import deployments
 from stowplan_operator.handlers.workers.deployments import DeploymentSettings, objects_of, with_inherited
 from stowplan_operator.handlers.workers.groups import GroupPlan
-from stowplan_operator.simulations.messages import Request
 
 PLAN = GroupPlan(name="batch", text="{}", replicas=2, runtime="Deployment")
 REQUEST = Request(name="x", spec={}, seconds=60, memory=1 << 30)

@@ -7,9 +7,9 @@ from typing import Any
 import pytest
 
 from stowplan_operator.handlers.names import NODE_POOL
+from stowplan_operator.handlers.node_pools.engine.report import Figures, PoolError, PoolReport
 from stowplan_operator.handlers.node_pools.status import pool_status
 from stowplan_operator.handlers.observed import Health, observed
-from stowplan_operator.pools.report import Figures, PoolError, PoolReport
 from stowplan_operator.resources.node_pool import NodePoolStatus
 from stowplan_operator.resources.profile_status import SchedulerProfileStatus
 from support.situations import BAD, PACK, START, Cluster, profile

@@ -5,7 +5,7 @@ import json
 import pytest
 from click.testing import CliRunner
 
-from autoscaling.pools.objects import dumped, node_pool
+from autoscaling.cosim.loading.pools.objects import dumped, node_pool
 from stowplan_operator.cli import cli
 from support.eks_dump import Dump
 

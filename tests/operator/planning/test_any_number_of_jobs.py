@@ -6,8 +6,9 @@ from multiprocessing import active_children
 
 import pytest
 
-from stowplan_autoscaling.experiment import plan_of, short_runs
-from stowplan_autoscaling.runs.executors import forking, run_queue
+from stowplan_autoscaling.questions.judge.plan import plan_of
+from stowplan_autoscaling.questions.plan import short_runs
+from stowplan_autoscaling.questions.runs.executors import forking, run_queue
 from stowplan_operator.planning import first_answer
 from support.commands import invoke
 from support.drill_clusters import Cluster

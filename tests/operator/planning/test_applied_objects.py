@@ -5,11 +5,11 @@ from copy import deepcopy
 import pytest
 import yaml
 
-from stowplan_autoscaling.edits.component import manifest_of
+from stowplan_autoscaling.cosim.loading.workloads.keda_triggers import broken_triggers
 from stowplan_autoscaling.inputs.errors import InputError
-from stowplan_autoscaling.loading.workloads.keda_triggers import broken_triggers
+from stowplan_autoscaling.questions.patches.component import manifest_of
 from stowplan_operator.planning.proposal.change import Proposal, ProposedChange
-from stowplan_operator.snapshot.redaction import redact
+from stowplan_operator.sources.snapshot.redaction import redact
 from support.drill_clusters import Cluster
 from support.edits import built_in, custom, proposed
 from support.eks_dump import stored, workload

@@ -2,11 +2,11 @@
 
 import pytest
 
+from stowplan_autoscaling.cosim.loading.schema.fields import RULES
 from stowplan_autoscaling.experiment import plan_of
 from stowplan_autoscaling.inputs import InputError
 from stowplan_autoscaling.inputs.converters import CONVERTERS
-from stowplan_autoscaling.judge.checks.rollout import Releases, rollout_findings
-from stowplan_autoscaling.loading.schema.fields import RULES
+from stowplan_autoscaling.questions.judge.checks.rollout import Releases, rollout_findings
 from stowplan_operator.planning import plan, prepared
 from stowplan_operator.planning.gate import statuses_of
 from support.commands import invoke

@@ -8,21 +8,21 @@ from typing import NamedTuple
 import numpy as np
 import pytest
 
-from autoscaling.cosim import test_gpus
-from autoscaling.cosim.diagnosis import test_binding_rules as rules
-from autoscaling.cosim.scenes import deployment, scene, steps, visits
-from autoscaling.cosim.volume_scenes import claim, storage_class, volume
-from autoscaling.drills import test_drills, test_joint_fixes, test_needs
+from autoscaling.cosim.engine import test_gpus
+from autoscaling.cosim.engine.diagnosis import test_binding_rules as rules
+from autoscaling.cosim.engine.scenes import deployment, scene, steps, visits
+from autoscaling.cosim.engine.volume_scenes import claim, storage_class, volume
+from autoscaling.questions.drill import test_drills, test_joint_fixes, test_needs
+from stowplan_autoscaling.cosim.edits.remedy import Remedy, Setting
+from stowplan_autoscaling.cosim.results.findings.codes import CODES, REASONS
+from stowplan_autoscaling.cosim.results.findings.edits import Fixes
 from stowplan_autoscaling.drills import Rehearsal, Settings
-from stowplan_autoscaling.drills.runs import Runs
-from stowplan_autoscaling.edits.remedy import Remedy, Setting
 from stowplan_autoscaling.experiment import compare, plan_of
-from stowplan_autoscaling.experiment.fixes.trials import with_tried_fixes
-from stowplan_autoscaling.experiment.short_runs import ShortRuns
-from stowplan_autoscaling.results.findings.codes import CODES, REASONS
-from stowplan_autoscaling.results.findings.edits import Fixes
-from stowplan_autoscaling.runs.executors.executor import Silent
-from stowplan_autoscaling.runs.executors.runner import InProcess
+from stowplan_autoscaling.questions.drill.runs import Runs
+from stowplan_autoscaling.questions.plan.fixes.trials import with_tried_fixes
+from stowplan_autoscaling.questions.plan.short_runs import ShortRuns
+from stowplan_autoscaling.questions.runs.executors.executor import Silent
+from stowplan_autoscaling.questions.runs.executors.runner import InProcess
 from support import faults, job_pods, priced_clusters
 from support.commands import invoke
 from support.drill_clusters import ZONE, Cluster

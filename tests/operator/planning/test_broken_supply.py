@@ -7,16 +7,16 @@ from datetime import datetime, timedelta
 import numpy as np
 import pytest
 
-from stowplan_autoscaling.cosim.rehearsals.caps import can_add
+from stowplan_autoscaling.cosim.engine.rehearsals.caps import can_add
+from stowplan_autoscaling.cosim.loading.demand.recording import NODES, Recorded
+from stowplan_autoscaling.cosim.loading.pools.autoscaler_health import AutoscalerHealth, health_of
+from stowplan_autoscaling.cosim.loading.pools.failing_pools import held_pools
 from stowplan_autoscaling.experiment import plan_of
-from stowplan_autoscaling.fitting.snapshot import Owners
-from stowplan_autoscaling.fitting.timeline.rewind import rewound
-from stowplan_autoscaling.fitting.usage.incidents import NO_HISTORY
-from stowplan_autoscaling.judge.checks.rollout import Releases, rollout_findings
-from stowplan_autoscaling.loading.demand.recording import NODES, Recorded
-from stowplan_autoscaling.loading.pools.autoscaler_health import AutoscalerHealth, health_of
-from stowplan_autoscaling.loading.pools.failing_pools import held_pools
-from stowplan_operator.snapshot.redaction import redact
+from stowplan_autoscaling.questions.fitting.snapshot import Owners
+from stowplan_autoscaling.questions.fitting.timeline.rewind import rewound
+from stowplan_autoscaling.questions.fitting.usage.incidents import NO_HISTORY
+from stowplan_autoscaling.questions.judge.checks.rollout import Releases, rollout_findings
+from stowplan_operator.sources.snapshot.redaction import redact
 from support.drill_clusters import Cluster
 from support.eks_dump import SINCE, stored, workload
 from support.evidence import blocking, loaded, manifest_of

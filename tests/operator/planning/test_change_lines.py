@@ -4,8 +4,8 @@ import json
 
 import pytest
 
-from stowplan_autoscaling.answer.changes import change_blocks
-from stowplan_autoscaling.judge.aggregation.reviewing import without_runs
+from stowplan_autoscaling.questions.answer.changes import change_blocks
+from stowplan_autoscaling.questions.judge.aggregation.reviewing import without_runs
 from support.edits import built_in, custom, proposed
 from support.pull_requests import workload
 

@@ -5,10 +5,10 @@ from copy import deepcopy
 
 import pytest
 
-from stowplan_autoscaling.diff.effects import changes_between
-from stowplan_autoscaling.diff.loaded import records_between
+from stowplan_autoscaling.cosim.loading.pools.karpenter_flags import karpenter_image
 from stowplan_autoscaling.experiment import plan_of
-from stowplan_autoscaling.loading.pools.karpenter_flags import karpenter_image
+from stowplan_autoscaling.questions.diff.effects import changes_between
+from stowplan_autoscaling.questions.diff.loaded import records_between
 from stowplan_operator.planning import Inputs, Proposal, prepared
 from stowplan_operator.planning.proposal.change import ProposedChange, storable
 from support.drill_clusters import Cluster

@@ -8,8 +8,8 @@ from random import Random
 
 import pytest
 
-from stowplan_autoscaling.answer.finding_cards import edit_command, finding_card
-from stowplan_autoscaling.judge.checks.static import static_findings
+from stowplan_autoscaling.questions.answer.finding_cards import edit_command, finding_card
+from stowplan_autoscaling.questions.judge.checks.static import static_findings
 from stowplan_autoscaling.resources import load_simulation
 from support.eks_dump import stored
 from support.sweeps import EXHAUSTIVE

@@ -6,10 +6,10 @@ import pytest
 
 from stowplan_autoscaling.experiment import plan_of
 from stowplan_autoscaling.inputs.errors import InputError
-from stowplan_autoscaling.judge.checks.rollout import Releases
-from stowplan_autoscaling.judge.checks.static import static_findings
+from stowplan_autoscaling.questions.judge.checks.rollout import Releases
+from stowplan_autoscaling.questions.judge.checks.static import static_findings
 from stowplan_operator.planning import Inputs, Proposal, prepared
-from stowplan_operator.snapshot.anonymizer import Anonymizer
+from stowplan_operator.sources.snapshot.anonymizer import Anonymizer
 from support.eks_dump import workload
 from support.priced_clusters import grouped
 

@@ -5,7 +5,7 @@ from pathlib import Path
 
 import pytest
 
-from stowplan_autoscaling.loading.load import load_simulation
+from stowplan_autoscaling.cosim.loading.load import load_simulation
 from support.admitted_pods import ON_PAY, REQUIRED, TAINT, Teams, merged
 from support.commands import invoke
 from support.eks_dump import PROXY, stored, template, workload

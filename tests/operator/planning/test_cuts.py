@@ -3,8 +3,8 @@
 import pytest
 
 from stowplan_autoscaling.experiment import plan_of
-from stowplan_autoscaling.judge.capacity.cuts import cuts_of
-from stowplan_autoscaling.judge.confidence.coverage import changes_of
+from stowplan_autoscaling.questions.judge.capacity.cuts import cuts_of
+from stowplan_autoscaling.questions.judge.confidence.coverage import changes_of
 from stowplan_operator.planning import Inputs, Proposal, driver, plan, prepared, stages
 from support.pull_requests import workload
 from support.weeks import TwoWeeks

@@ -2,8 +2,8 @@
 
 import pytest
 
+from stowplan_autoscaling.cosim.loading.checks.run_times import RUN_TIME
 from stowplan_autoscaling.inputs.scaler_metrics import METRIC_KIND, QUEUE_BACKLOG, annotation
-from stowplan_autoscaling.loading.checks.run_times import RUN_TIME
 from support.drill_clusters import Cluster
 from support.edits import proposed
 from support.eks_dump import autoscaler

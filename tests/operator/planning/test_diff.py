@@ -8,10 +8,10 @@ import pytest
 import yaml
 from click.testing import CliRunner
 
-from stowplan_autoscaling.diff.manifests import Diff
+from stowplan_autoscaling.cosim.loading.owners import put
 from stowplan_autoscaling.experiment import read_comparison
 from stowplan_autoscaling.inputs import InputError
-from stowplan_autoscaling.loading.owners import put
+from stowplan_autoscaling.questions.diff.manifests import Diff
 from stowplan_operator.cli import cli
 from stowplan_operator.planning import Proposal
 from stowplan_operator.planning.proposal.change import ProposedChange

@@ -6,11 +6,11 @@ from copy import deepcopy
 import pytest
 
 from stowplan_autoscaling.experiment import plan_of
-from stowplan_autoscaling.experiment.comparison import read_comparison
-from stowplan_autoscaling.experiment.release_runs import Rehearser
+from stowplan_autoscaling.questions.plan.comparison import read_comparison
+from stowplan_autoscaling.questions.plan.release_runs import Rehearser
+from stowplan_operator.handlers.simulations.runner import running
+from stowplan_operator.handlers.simulations.runner.messages import Request, Trial
 from stowplan_operator.resources.documents import configuration_of
-from stowplan_operator.simulations import running
-from stowplan_operator.simulations.messages import Request, Trial
 from support.drill_clusters import Cluster
 from support.eks_dump import stored, template
 from support.placebo_trial import FORMS, PLACEBO, manifests, write_inputs

@@ -3,12 +3,12 @@
 import pytest
 import yaml
 
-from stowplan_autoscaling.diff.loaded import records_between
-from stowplan_autoscaling.diff.view import diff_of
-from stowplan_autoscaling.edits.edit import Identity
+from stowplan_autoscaling.cosim.edits.edit import Identity
+from stowplan_autoscaling.cosim.loading.changed_fields import changed_fields
 from stowplan_autoscaling.experiment import plan_of
 from stowplan_autoscaling.inputs import InputError
-from stowplan_autoscaling.loading.changed_fields import changed_fields
+from stowplan_autoscaling.questions.diff.loaded import records_between
+from stowplan_autoscaling.questions.diff.view import diff_of
 from stowplan_operator.planning import Proposal, prepared
 from support.edits import POD, built_in, custom, proposed, snapshot_of
 from support.pull_requests import CHART, workload

@@ -106,7 +106,7 @@ def test_bounds_for_an_autoscaler_do_not_resize_a_fixed_group(tmp_path, settings
 
 
 def test_a_long_fix_is_a_patch_that_plan_takes(tmp_path, monkeypatch):
-    monkeypatch.setattr("stowplan_autoscaling.experiment.fixes.patches._LONGEST_VALUES", 10)
+    monkeypatch.setattr("stowplan_autoscaling.questions.plan.fixes.patches._LONGEST_VALUES", 10)
     cluster = Cluster(karpenter=["on-demand"]).deployment("web", 3)
     patch = re.search(r"--patch (\S+/fixes/node-kept-\w+)", plan(tmp_path, cluster))[1]
     assert "Fixed - NodePool default would " in plan(tmp_path, cluster, "--patch", patch)

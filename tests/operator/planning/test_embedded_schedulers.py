@@ -5,10 +5,10 @@ import json
 import pytest
 import yaml
 
+from stowplan_autoscaling.cosim.loading.schedulers.running import running_schedulers
 from stowplan_autoscaling.inputs.errors import InputError
 from stowplan_autoscaling.inputs.scheduler_files import configuration_text
 from stowplan_autoscaling.inputs.talos import read_talos
-from stowplan_autoscaling.loading.schedulers.running import running_schedulers
 from stowplan_operator.planning import Inputs
 from stowplan_operator.planning.proposal.manifest_files import read_side
 from stowplan_operator.planning.proposal.scheduler_baseline import read_scheduler_config, second_schedulers

@@ -4,8 +4,8 @@ import json
 
 import pytest
 
-from autoscaling.cosim.scenes import deployment
-from autoscaling.pools.objects import AWS, ON_DEMAND, dumped, dumped_node, needs, node_pool, simulation
+from autoscaling.cosim.engine.scenes import deployment
+from autoscaling.cosim.loading.pools.objects import AWS, ON_DEMAND, dumped, dumped_node, needs, node_pool, simulation
 from support.commands import invoke
 from support.priced_clusters import EKS, GKE, grouped
 from support.simulations import write

@@ -7,8 +7,8 @@ from pathlib import Path
 import pytest
 import yaml
 
-from stowplan_operator.simulations import running
-from stowplan_operator.simulations.messages import Request, RunError, Trial
+from stowplan_operator.handlers.simulations.runner import running
+from stowplan_operator.handlers.simulations.runner.messages import Request, RunError, Trial
 from stowplan_scheduler.config.missing_plugins import ENTRY_POINT_GROUP
 from support.commands import invoke
 from support.drill_clusters import Cluster

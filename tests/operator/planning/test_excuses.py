@@ -2,12 +2,12 @@
 
 import pytest
 
+from stowplan_autoscaling.cosim.loading.load import load_simulation
+from stowplan_autoscaling.cosim.loading.owners import template_in
+from stowplan_autoscaling.cosim.loading.queries.placeholders import PLACEHOLDER, placeholders_of
 from stowplan_autoscaling.experiment import plan_of
 from stowplan_autoscaling.inputs import InputError
-from stowplan_autoscaling.judge.checks.static import static_findings
-from stowplan_autoscaling.loading.load import load_simulation
-from stowplan_autoscaling.loading.owners import template_in
-from stowplan_autoscaling.loading.queries.placeholders import PLACEHOLDER, placeholders_of
+from stowplan_autoscaling.questions.judge.checks.static import static_findings
 from support.drill_clusters import Cluster
 from support.eks_dump import workload
 from support.priced_clusters import grouped, plan

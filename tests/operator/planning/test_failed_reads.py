@@ -10,11 +10,11 @@ import pytest
 import requests
 from click.testing import CliRunner
 
-from stowplan_autoscaling.loading.schema.kinds import KINDS
+from stowplan_autoscaling.cosim.loading.schema.kinds import KINDS
 from stowplan_operator.api.call import reply_of
 from stowplan_operator.cli import cli
-from stowplan_operator.prometheus.client import _Adapter
-from stowplan_operator.snapshot.listing import Lister
+from stowplan_operator.sources.prometheus.client import _Adapter
+from stowplan_operator.sources.snapshot.listing import Lister
 from support.kubeconfigs import write_kubeconfig
 from support.prometheus import serving
 from support.recorded_cluster import NAMESPACE, Life, RecordedCluster, container, hpa

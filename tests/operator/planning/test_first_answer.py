@@ -5,9 +5,9 @@ import re
 
 import pytest
 
-from autoscaling.pools.objects import node_class, node_pool
-from stowplan_autoscaling.experiment.short_runs import ShortRuns
-from stowplan_autoscaling.results.findings.edits import set_argument
+from autoscaling.cosim.loading.pools.objects import node_class, node_pool
+from stowplan_autoscaling.cosim.results.findings.edits import set_argument
+from stowplan_autoscaling.questions.plan.short_runs import ShortRuns
 from stowplan_operator.cli.example import example_directory
 from stowplan_operator.planning import Inputs, plan
 from support import priced_clusters

@@ -4,9 +4,9 @@ import json
 
 import pytest
 
-from stowplan_autoscaling.loading.load import load_simulation
-from stowplan_autoscaling.results.findings.edits import Fixes, set_argument
-from stowplan_autoscaling.results.report import Finding
+from stowplan_autoscaling.cosim.loading.load import load_simulation
+from stowplan_autoscaling.cosim.results.findings.edits import Fixes, set_argument
+from stowplan_autoscaling.cosim.results.report import Finding
 from support.edits import SPREAD, proposed, snapshot_of
 from support.pull_requests import HPA, NODE, workload
 from support.simulations import write

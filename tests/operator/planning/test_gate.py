@@ -7,12 +7,12 @@ import msgspec
 import pytest
 from click.testing import CliRunner
 
-from autoscaling.cosim.scenes import deployment, scene
+from autoscaling.cosim.engine.scenes import deployment, scene
 from stowplan_autoscaling.experiment import compare, plan_of
-from stowplan_autoscaling.runs.executors.cell import folder_of
-from stowplan_autoscaling.runs.executors.runner import InProcess
-from stowplan_autoscaling.runs.measuring import read_measures, write_measures
-from stowplan_autoscaling.runs.storage.comparison import Ruling
+from stowplan_autoscaling.questions.runs.executors.cell import folder_of
+from stowplan_autoscaling.questions.runs.executors.runner import InProcess
+from stowplan_autoscaling.questions.runs.measuring import read_measures, write_measures
+from stowplan_autoscaling.questions.runs.storage.comparison import Ruling
 from stowplan_operator.cli import cli
 from stowplan_operator.cli.options.gate import max_cost_increase_option
 from stowplan_operator.planning.gate import cost_objections, statuses_of, tripped

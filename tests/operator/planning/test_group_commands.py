@@ -5,12 +5,12 @@ import subprocess
 import pytest
 import yaml
 
-from stowplan_autoscaling.edits.groups.steps import CLUSTER, Note, command, script_of
+from stowplan_autoscaling.cosim.loading.pools.autoscaler_flags import check_new_flags
+from stowplan_autoscaling.cosim.results.findings.edits import Fixes
+from stowplan_autoscaling.cosim.results.report import Finding
 from stowplan_autoscaling.inputs.errors import InputError
-from stowplan_autoscaling.loading.pools.autoscaler_flags import check_new_flags
+from stowplan_autoscaling.questions.patches.groups.steps import CLUSTER, Note, command, script_of
 from stowplan_autoscaling.resources import load_simulation
-from stowplan_autoscaling.results.findings.edits import Fixes
-from stowplan_autoscaling.results.report import Finding
 from stowplan_autoscaling.supply.cluster_autoscaler.options import AutoscalingOptions, default_flags
 from support.edits import proposed
 from support.priced_clusters import AKS, EKS, GKE, grouped, write_catalog

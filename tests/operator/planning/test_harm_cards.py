@@ -2,7 +2,7 @@
 
 import pytest
 
-from stowplan_autoscaling.results.findings import finding
+from stowplan_autoscaling.cosim.results.findings import finding
 from support.drill_clusters import Cluster
 from support.priced_clusters import plan
 

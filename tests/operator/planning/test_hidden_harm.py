@@ -5,8 +5,8 @@ from copy import deepcopy
 
 import pytest
 
-from stowplan_autoscaling.judge.checks.static import static_findings
-from stowplan_autoscaling.loading.load import load_simulation
+from stowplan_autoscaling.cosim.loading.load import load_simulation
+from stowplan_autoscaling.questions.judge.checks.static import static_findings
 from support import eks_dump
 from support.drill_clusters import Cluster
 from support.eks_dump import stored

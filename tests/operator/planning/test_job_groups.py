@@ -2,9 +2,9 @@
 
 import pytest
 
+from stowplan_autoscaling.cosim.loading.demand.timeline import template_object
 from stowplan_autoscaling.inputs.errors import InputError
-from stowplan_autoscaling.loading.demand.timeline import template_object
-from stowplan_autoscaling.spec.timeline import PodTemplate
+from stowplan_autoscaling.inputs.spec.timeline import PodTemplate
 from stowplan_operator.planning.proposal.change import Proposal, ProposedChange
 from support.job_pods import RUNNERS, template
 from support.simulations import DEPLOYMENT

@@ -5,16 +5,16 @@ from pathlib import Path
 
 import pytest
 
+from stowplan_autoscaling.cosim.results.findings.edits import set_argument
 from stowplan_autoscaling.inputs.keys import Key
-from stowplan_autoscaling.results.findings.edits import set_argument
-from stowplan_autoscaling.runs.executors.runner import InProcess
+from stowplan_autoscaling.questions.runs.executors.runner import InProcess
 from stowplan_autoscaling.tuning import Budget, Rules
 from stowplan_operator.handlers.simulations.advice import advice_outcome
+from stowplan_operator.handlers.simulations.runner.review import review_outcome
 from stowplan_operator.planning import Inputs, Proposal, plan
 from stowplan_operator.planning.driver import advised
 from stowplan_operator.planning.question import Question, TuningOptions
 from stowplan_operator.resources.run_status import AdviceStatus
-from stowplan_operator.simulations.review import review_outcome
 from support.job_pools import HOUR, record_spread_jobs
 
 pytestmark = pytest.mark.slow

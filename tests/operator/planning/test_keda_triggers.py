@@ -7,15 +7,15 @@ import msgspec
 import pytest
 import yaml
 
-from stowplan_autoscaling.answer.change_answer import answer_of
+from stowplan_autoscaling.cosim.loading.load import load_simulation
+from stowplan_autoscaling.demand.keda.objects import ScaleTrigger
+from stowplan_autoscaling.demand.keda.refusals import cannot_connect, refusal_of
 from stowplan_autoscaling.experiment import LocalExecutor
 from stowplan_autoscaling.inputs.errors import InputError
-from stowplan_autoscaling.keda.objects import ScaleTrigger
-from stowplan_autoscaling.keda.refusals import cannot_connect, refusal_of
-from stowplan_autoscaling.loading.load import load_simulation
+from stowplan_autoscaling.questions.answer.change_answer import answer_of
 from stowplan_operator.planning import Inputs, Proposal, plan
-from stowplan_operator.snapshot.anonymizer import Anonymizer
-from stowplan_operator.snapshot.redaction import redact
+from stowplan_operator.sources.snapshot.anonymizer import Anonymizer
+from stowplan_operator.sources.snapshot.redaction import redact
 from support.pull_requests import workload
 
 CRON = {

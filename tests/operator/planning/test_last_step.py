@@ -5,8 +5,8 @@ import shlex
 
 import pytest
 
-from stowplan_autoscaling.answer.joined_edits import joined_edits
-from stowplan_autoscaling.results.report import Finding, FixEdit
+from stowplan_autoscaling.cosim.results.report import Finding, FixEdit
+from stowplan_autoscaling.questions.answer.joined_edits import joined_edits
 from stowplan_operator.planning.proposal.overrides.job_groups import is_of_group
 from stowplan_operator.planning.proposal.overrides.lookup import parse_target
 from support.commands import invoke

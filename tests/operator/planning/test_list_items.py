@@ -2,8 +2,8 @@
 
 import pytest
 
-from stowplan_autoscaling.loading.changed_fields import changed_fields
-from stowplan_autoscaling.loading.owners import pod_spec_in, put
+from stowplan_autoscaling.cosim.loading.changed_fields import changed_fields
+from stowplan_autoscaling.cosim.loading.owners import pod_spec_in, put
 from stowplan_operator.planning.proposal.base import rebased
 from stowplan_operator.planning.proposal.server_fields import with_server_fields
 from support.pull_requests import HPA, workload

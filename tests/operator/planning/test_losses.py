@@ -5,11 +5,11 @@ from copy import deepcopy
 
 import pytest
 
-from stowplan_autoscaling.diff.pairs import changed_pairs
-from stowplan_autoscaling.diff.sync import Sync
-from stowplan_autoscaling.edits.edit import ObjectEdit
-from stowplan_autoscaling.judge.checks.losses import losses_of
-from stowplan_operator.snapshot.redaction import redact
+from stowplan_autoscaling.cosim.edits.edit import ObjectEdit
+from stowplan_autoscaling.questions.diff.pairs import changed_pairs
+from stowplan_autoscaling.questions.diff.sync import Sync
+from stowplan_autoscaling.questions.judge.checks.losses import losses_of
+from stowplan_operator.sources.snapshot.redaction import redact
 from support.eks_dump import autoscaler, stored, workload
 from support.syncs import bound_claim, in_git, manifest, reading, webhooks
 

@@ -7,7 +7,7 @@ from pathlib import Path
 import pytest
 import yaml
 
-from stowplan_autoscaling.edits.edit import ObjectEdit
+from stowplan_autoscaling.cosim.edits.edit import ObjectEdit
 from stowplan_operator.planning import Proposal, plan
 from stowplan_operator.planning.proposal.overrides.manifest_undo import ManifestUndo
 from support.provider_settings import scheduler_profile

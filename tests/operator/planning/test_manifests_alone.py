@@ -9,8 +9,8 @@ import pytest
 import yaml
 
 from stowplan_autoscaling.experiment import plan_of
-from stowplan_autoscaling.fitting import Settings, fit, read_objects
-from stowplan_autoscaling.judge.confidence.manifests import manifest_notes
+from stowplan_autoscaling.questions.fitting import Settings, fit, read_objects
+from stowplan_autoscaling.questions.judge.confidence.manifests import manifest_notes
 from stowplan_operator.planning import Inputs, prepared
 from support.commands import invoke
 
@@ -157,7 +157,7 @@ def test_a_report_that_cannot_be_written_leaves_the_exit_code_of_the_gate(tmp_pa
     def disk_full(*_, **__):
         raise OSError("No space left on device")
 
-    monkeypatch.setattr("stowplan_autoscaling.report.write.render", disk_full)
+    monkeypatch.setattr("stowplan_autoscaling.questions.report.write.render", disk_full)
     change = "--set=hpa/web:min=6", "--max-cost-increase=10%"
     result = invoke("plan", "--snapshot", EXAMPLE, *change, "--seeds=1", "-j1", "--results", tmp_path, code=3)
     assert "the report could not be written: No space left" in result.stderr

@@ -2,7 +2,7 @@
 
 import pytest
 
-from stowplan_autoscaling.edits import component
+from stowplan_autoscaling.questions.patches import component
 from stowplan_operator.planning.proposal.change import Proposal, ProposedChange
 from support.tuning import deployment, kustomized
 

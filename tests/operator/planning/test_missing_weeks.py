@@ -5,11 +5,11 @@ from dataclasses import replace
 import pytest
 
 from stowplan_autoscaling.experiment import plan_of
-from stowplan_autoscaling.experiment.peak.levels import read_levels
-from stowplan_autoscaling.fitting import Signal
+from stowplan_autoscaling.questions.fitting import Signal
+from stowplan_autoscaling.questions.plan.peak.levels import read_levels
 from stowplan_operator.planning import Inputs, prepared
 from stowplan_operator.planning.recorder import keep_recording
-from stowplan_operator.prometheus import Client, PrometheusError
+from stowplan_operator.sources.prometheus import Client, PrometheusError
 from support.weeks import END, TwoWeeks
 
 

@@ -7,11 +7,11 @@ import yaml
 from hypothesis import given, settings
 from hypothesis import strategies as st
 
-from stowplan_autoscaling.edits.component import components_of
-from stowplan_autoscaling.edits.edit import ObjectEdit
+from stowplan_autoscaling.cosim.edits.edit import ObjectEdit
+from stowplan_autoscaling.cosim.loading.owners import put
 from stowplan_autoscaling.inputs.formats.yaml_reader import read_yaml
 from stowplan_autoscaling.inputs.formats.yaml_writer import dumped
-from stowplan_autoscaling.loading.owners import put
+from stowplan_autoscaling.questions.patches.component import components_of
 from support.commands import invoke
 from support.prometheus import serving
 from support.pull_requests import workload

@@ -7,21 +7,21 @@ import numpy as np
 import pytest
 from msgspec.structs import replace
 
-from stowplan_autoscaling.answer.rests_on import rests_on
-from stowplan_autoscaling.experiment.comparison import read_comparison
-from stowplan_autoscaling.fitting.history import History, Series, Signal
-from stowplan_autoscaling.fitting.output import Output
-from stowplan_autoscaling.fitting.quality.missing_usage import check_usage
-from stowplan_autoscaling.fitting.snapshot import Owners, key_of
-from stowplan_autoscaling.fitting.workloads import workloads_of
-from stowplan_autoscaling.judge.aggregation import assembling
-from stowplan_autoscaling.judge.checks import rollout
-from stowplan_autoscaling.judge.verdicts.no_effect import no_effect
-from stowplan_autoscaling.judge.verdicts.subject import Subject
-from stowplan_autoscaling.results.notes import note
-from stowplan_autoscaling.runs.storage.comparison import Ruling
+from stowplan_autoscaling.cosim.results.notes import note
+from stowplan_autoscaling.questions.answer.rests_on import rests_on
+from stowplan_autoscaling.questions.fitting.history import History, Series, Signal
+from stowplan_autoscaling.questions.fitting.output import Output
+from stowplan_autoscaling.questions.fitting.quality.missing_usage import check_usage
+from stowplan_autoscaling.questions.fitting.snapshot import Owners, key_of
+from stowplan_autoscaling.questions.fitting.workloads import workloads_of
+from stowplan_autoscaling.questions.judge.aggregation import assembling
+from stowplan_autoscaling.questions.judge.checks import rollout
+from stowplan_autoscaling.questions.judge.verdicts.no_effect import no_effect
+from stowplan_autoscaling.questions.judge.verdicts.subject import Subject
+from stowplan_autoscaling.questions.plan.comparison import read_comparison
+from stowplan_autoscaling.questions.runs.storage.comparison import Ruling
 from stowplan_operator.planning import Inputs, driver, stages
-from stowplan_operator.prometheus import PrometheusError
+from stowplan_operator.sources.prometheus import PrometheusError
 from support.drill_clusters import Cluster
 from support.eks_dump import stored, workload
 from support.priced_clusters import grouped, invoke, plan

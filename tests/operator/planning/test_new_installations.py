@@ -7,13 +7,13 @@ from types import SimpleNamespace
 import pytest
 import yaml
 
-from stowplan_autoscaling.drills.peak import held
-from stowplan_autoscaling.drills.targets import targets_after_fix
-from stowplan_autoscaling.edits.origins import Origins
+from stowplan_autoscaling.cosim.edits.origins import Origins
+from stowplan_autoscaling.cosim.loading.queries.cron_triggers import HOUR
+from stowplan_autoscaling.cosim.results.findings.causes.pod_rules import _spread_first
 from stowplan_autoscaling.experiment import plan_of
-from stowplan_autoscaling.judge.confidence.manifests import manifest_notes
-from stowplan_autoscaling.loading.queries.cron_triggers import HOUR
-from stowplan_autoscaling.results.findings.causes.pod_rules import _spread_first
+from stowplan_autoscaling.questions.drill.peak import held
+from stowplan_autoscaling.questions.drill.targets import targets_after_fix
+from stowplan_autoscaling.questions.judge.confidence.manifests import manifest_notes
 from stowplan_operator.planning import Inputs, prepared
 from stowplan_scheduler.timestamps import format_time
 from support.commands import invoke

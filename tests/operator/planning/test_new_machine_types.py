@@ -5,10 +5,10 @@ import json
 
 import pytest
 
-from stowplan_autoscaling.ecosystem.clouds import gcp
-from stowplan_autoscaling.ecosystem.clouds.azure import most_disks
+from stowplan_autoscaling.inputs.ecosystem.clouds import gcp
+from stowplan_autoscaling.inputs.ecosystem.clouds.azure import most_disks
 from stowplan_autoscaling.inputs.shapes import WITHHELD, checksum
-from stowplan_operator.snapshot.redaction import redact
+from stowplan_operator.sources.snapshot.redaction import redact
 from support.commands import invoke
 from support.drill_clusters import ZONE
 from support.edits import proposed

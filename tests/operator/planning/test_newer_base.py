@@ -4,10 +4,10 @@ import json
 
 import pytest
 
-from stowplan_autoscaling.edits.fields import with_field
+from stowplan_autoscaling.cosim.loading.demand.timeline import as_recorded
 from stowplan_autoscaling.experiment import plan_of
-from stowplan_autoscaling.judge.checks.static import static_findings
-from stowplan_autoscaling.loading.demand.timeline import as_recorded
+from stowplan_autoscaling.questions.judge.checks.static import static_findings
+from stowplan_autoscaling.questions.patches.fields import with_field
 from stowplan_operator.planning import Inputs, Proposal, prepared
 from stowplan_operator.planning.proposal.reverted_limits import reverted_limits
 from support.commands import invoke

@@ -8,17 +8,17 @@ from pathlib import Path
 
 import pytest
 
-from stowplan_autoscaling.fitting.output import timestamp
-from stowplan_autoscaling.loading.owners import template_in
-from stowplan_autoscaling.runs.executors.runner import InProcess
+from stowplan_autoscaling.cosim.loading.owners import template_in
+from stowplan_autoscaling.questions.fitting.output import timestamp
+from stowplan_autoscaling.questions.runs.executors.runner import InProcess
+from stowplan_autoscaling.questions.tune.quick.search import QuickSearch
 from stowplan_autoscaling.tuning import Budget, Rules
-from stowplan_autoscaling.tuning.quick.search import QuickSearch
 from stowplan_operator.cli.example import example_directory
 from stowplan_operator.planning import Inputs, plan
 from stowplan_operator.planning.driver import advised
 from stowplan_operator.planning.question import Question, TuningOptions
-from stowplan_operator.recording import Contents, write_recording
-from stowplan_operator.snapshot.writing import SnapshotResult
+from stowplan_operator.sources.recording import Contents, write_recording
+from stowplan_operator.sources.snapshot.writing import SnapshotResult
 from support import broken_dumps
 from support.commands import invoke
 from support.recorded_cluster import hpa

@@ -8,8 +8,8 @@ from pathlib import Path
 
 import pytest
 
-from stowplan_autoscaling.results.findings.edits import set_argument
-from stowplan_autoscaling.results.report import FixEdit
+from stowplan_autoscaling.cosim.results.findings.edits import set_argument
+from stowplan_autoscaling.cosim.results.report import FixEdit
 from support.drill_clusters import Cluster
 from support.eks_dump import workload
 from support.priced_clusters import AKS, EKS, GKE, NODE, candidates, grouped, monthly, plan

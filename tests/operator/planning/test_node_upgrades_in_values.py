@@ -5,8 +5,8 @@ from pathlib import Path
 import pytest
 import yaml
 
-from stowplan_autoscaling.diff.values import bearing_of_value
 from stowplan_autoscaling.inputs.leaves import changed_leaves
+from stowplan_autoscaling.questions.diff.values import bearing_of_value
 from support.commands import invoke
 from support.pull_requests import workload
 

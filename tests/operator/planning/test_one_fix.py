@@ -5,15 +5,15 @@ import re
 import pytest
 from msgspec.structs import replace
 
-from stowplan_autoscaling.answer.narrowing import narrowed
 from stowplan_autoscaling.cosim import Run
-from stowplan_autoscaling.judge.checks.rollout import Releases
-from stowplan_autoscaling.judge.checks.static import static_findings
+from stowplan_autoscaling.cosim.results.findings import chains, finding, is_harmful
+from stowplan_autoscaling.cosim.results.findings.codes import CODES, REASONS
+from stowplan_autoscaling.cosim.results.findings.edits import set_argument
+from stowplan_autoscaling.questions.answer.narrowing import narrowed
+from stowplan_autoscaling.questions.judge.checks.rollout import Releases
+from stowplan_autoscaling.questions.judge.checks.static import static_findings
 from stowplan_autoscaling.resources import load_simulation
 from stowplan_autoscaling.results import NullSink
-from stowplan_autoscaling.results.findings import chains, finding, is_harmful
-from stowplan_autoscaling.results.findings.codes import CODES, REASONS
-from stowplan_autoscaling.results.findings.edits import set_argument
 from stowplan_operator.planning import Inputs, Proposal, plan
 from support.drill_clusters import ZONE, Cluster
 from support.eks_dump import stored

@@ -10,20 +10,20 @@ import yaml
 from click.testing import CliRunner
 from msgspec.structs import replace
 
-from autoscaling.cosim.scenes import deployment, scene
-from stowplan_autoscaling.answer.change_answer import answer_of, headline_of
+from autoscaling.cosim.engine.scenes import deployment, scene
+from stowplan_autoscaling.base.text.markdown import markdown
+from stowplan_autoscaling.cosim.results.review import ObjectChange, Review
 from stowplan_autoscaling.experiment import compare, plan_of, read_comparison
-from stowplan_autoscaling.experiment.concluding import concluded
-from stowplan_autoscaling.judge.amounts import money
-from stowplan_autoscaling.judge.verdicts.statistics import band, paired
-from stowplan_autoscaling.results.review import ObjectChange, Review
-from stowplan_autoscaling.runs.executors.cell import folder_of
-from stowplan_autoscaling.runs.executors.runner import InProcess
-from stowplan_autoscaling.runs.measuring import read_measures, write_measures
-from stowplan_autoscaling.text.markdown import markdown
+from stowplan_autoscaling.questions.answer.change_answer import answer_of, headline_of
+from stowplan_autoscaling.questions.judge.amounts import money
+from stowplan_autoscaling.questions.judge.verdicts.statistics import band, paired
+from stowplan_autoscaling.questions.plan.concluding import concluded
+from stowplan_autoscaling.questions.runs.executors.cell import folder_of
+from stowplan_autoscaling.questions.runs.executors.runner import InProcess
+from stowplan_autoscaling.questions.runs.measuring import read_measures, write_measures
 from stowplan_operator.cli import cli
+from stowplan_operator.handlers.simulations.runner.summary import summary_of
 from stowplan_operator.planning.question import Answer
-from stowplan_operator.simulations.summary import summary_of
 from support import priced_clusters
 from support.commands import invoke
 from support.drill_clusters import Cluster

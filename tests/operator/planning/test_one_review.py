@@ -8,9 +8,9 @@ from msgspec.structs import replace
 
 from live.applies.edits import EDITS, draw
 from live.applies.objects import autoscaler, key, template, workload
-from stowplan_autoscaling.diff.loaded import records_between
-from stowplan_autoscaling.diff.view import diff_of
 from stowplan_autoscaling.experiment import plan_of, read_comparison
+from stowplan_autoscaling.questions.diff.loaded import records_between
+from stowplan_autoscaling.questions.diff.view import diff_of
 from stowplan_operator.planning import Inputs, Proposal, plan, prepared
 from stowplan_operator.planning.proposal.change import ProposedChange
 from support.edits import proposed, snapshot_of

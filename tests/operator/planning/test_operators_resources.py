@@ -4,13 +4,13 @@ import json
 
 import pytest
 
-from stowplan_autoscaling.diff.manifests import Diff
+from stowplan_autoscaling.cosim.loading.dumps.stand_ins import groups_in, with_stand_in
+from stowplan_autoscaling.cosim.loading.owners import pod_spec_in, put, selects
 from stowplan_autoscaling.experiment import plan_of
-from stowplan_autoscaling.loading.dumps.stand_ins import groups_in, with_stand_in
-from stowplan_autoscaling.loading.owners import pod_spec_in, put, selects
+from stowplan_autoscaling.questions.diff.manifests import Diff
+from stowplan_operator.handlers.simulations.runner.summary import summary_of
 from stowplan_operator.planning import plan, prepared
 from stowplan_operator.planning.question import Answer
-from stowplan_operator.simulations.summary import summary_of
 from support.commands import invoke
 from support.operators import HOST, OperatedCluster, container, edited, resource, size
 from support.prometheus import serving

@@ -5,8 +5,8 @@ from copy import deepcopy
 
 import pytest
 
+from stowplan_autoscaling.cosim.loading.schedulers.running import running_schedulers, with_snapshot_data
 from stowplan_autoscaling.inputs.config_maps import SCHEDULER_CONFIGURATION
-from stowplan_autoscaling.loading.schedulers.running import running_schedulers, with_snapshot_data
 from stowplan_operator.resources.documents import configuration_of
 from support.commands import invoke
 from support.drill_clusters import Cluster

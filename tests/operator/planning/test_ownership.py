@@ -2,10 +2,10 @@
 
 import pytest
 
-from stowplan_autoscaling.diff.manifests import Diff
+from stowplan_autoscaling.cosim.loading.changed_fields import rolls_out
+from stowplan_autoscaling.cosim.loading.owners import put
 from stowplan_autoscaling.experiment import plan_of
-from stowplan_autoscaling.loading.changed_fields import rolls_out
-from stowplan_autoscaling.loading.owners import put
+from stowplan_autoscaling.questions.diff.manifests import Diff
 from stowplan_operator.planning import plan, prepared
 from support.pull_requests import CHART, HPA, NODE, workload
 

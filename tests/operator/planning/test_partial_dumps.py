@@ -4,12 +4,12 @@ import msgspec
 import pytest
 
 from stowplan_autoscaling.cluster.pods import ClusterPod
-from stowplan_autoscaling.cosim.initial import adopted
+from stowplan_autoscaling.cosim.engine.initial import adopted
+from stowplan_autoscaling.cosim.loading.manager_flags import manager_settings
+from stowplan_autoscaling.cosim.loading.owners import put
 from stowplan_autoscaling.experiment import plan_of
-from stowplan_autoscaling.fitting import Settings, fit
 from stowplan_autoscaling.inputs import InputError
-from stowplan_autoscaling.loading.manager_flags import manager_settings
-from stowplan_autoscaling.loading.owners import put
+from stowplan_autoscaling.questions.fitting import Settings, fit
 from stowplan_operator.planning import prepared
 from support.pull_requests import workload
 from support.queues import scaled_object

@@ -4,8 +4,8 @@ import json
 
 import pytest
 
+from stowplan_autoscaling.cosim.loading.owners import put
 from stowplan_autoscaling.inputs import InputError
-from stowplan_autoscaling.loading.owners import put
 from support.edits import built_in, custom, proposed
 from support.pull_requests import workload
 

@@ -6,11 +6,11 @@ from pathlib import Path
 import pytest
 from msgspec.structs import replace
 
-from stowplan_autoscaling.answer.change_answer import answer_of
-from stowplan_autoscaling.answer.payback import payback_of, undo_step
+from stowplan_autoscaling.cosim.results.backtest import Backtest, BacktestFigure
+from stowplan_autoscaling.cosim.results.releases import AfterReleases, ReleasedState
 from stowplan_autoscaling.drills import Settings
-from stowplan_autoscaling.results.backtest import Backtest, BacktestFigure
-from stowplan_autoscaling.results.releases import AfterReleases, ReleasedState
+from stowplan_autoscaling.questions.answer.change_answer import answer_of
+from stowplan_autoscaling.questions.answer.payback import payback_of, undo_step
 from stowplan_operator.planning import Inputs, Proposal, drill, plan
 from support.drill_clusters import Cluster
 from support.edits import proposed

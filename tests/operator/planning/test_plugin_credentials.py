@@ -9,12 +9,12 @@ from types import SimpleNamespace
 
 import pytest
 
+from stowplan_autoscaling.cosim.loading.schedulers import credentials
 from stowplan_autoscaling.inputs import config_maps
-from stowplan_autoscaling.loading.schedulers import credentials
-from stowplan_autoscaling.runs.executors import runner
-from stowplan_operator.simulations import live, running
-from stowplan_operator.simulations.messages import Live, Request, Trial
-from stowplan_operator.snapshot.writing import SnapshotResult, _active
+from stowplan_autoscaling.questions.runs.executors import runner
+from stowplan_operator.handlers.simulations.runner import live, running
+from stowplan_operator.handlers.simulations.runner.messages import Live, Request, Trial
+from stowplan_operator.sources.snapshot.writing import SnapshotResult, _active
 from stowplan_scheduler.framework.interface import Inputs, PerNodeScore
 from support.commands import invoke
 from support.drill_clusters import Cluster

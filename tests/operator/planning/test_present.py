@@ -2,8 +2,8 @@
 
 import pytest
 
-from stowplan_autoscaling.fitting import Change, Settings, fit
-from stowplan_autoscaling.fitting.lookback.windows import history_since
+from stowplan_autoscaling.questions.fitting import Change, Settings, fit
+from stowplan_autoscaling.questions.fitting.lookback.windows import history_since
 from stowplan_operator.planning import Prepared, present
 from stowplan_operator.planning.sources import Cluster, Sources
 from support.varied_clusters import cluster_named

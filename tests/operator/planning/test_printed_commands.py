@@ -5,11 +5,11 @@ from types import SimpleNamespace
 import pytest
 
 from stowplan_autoscaling.cosim import Run
-from stowplan_autoscaling.loading.demand.timeline import template_object
+from stowplan_autoscaling.cosim.loading.demand.timeline import template_object
+from stowplan_autoscaling.cosim.results.findings.edits import set_argument
+from stowplan_autoscaling.inputs.spec.timeline import PodTemplate
 from stowplan_autoscaling.resources import load_simulation
 from stowplan_autoscaling.results import NullSink
-from stowplan_autoscaling.results.findings.edits import set_argument
-from stowplan_autoscaling.spec.timeline import PodTemplate
 from stowplan_operator.planning import Inputs, Proposal, Sources, plan
 from stowplan_operator.planning.proposal.change import ProposedChange
 from support import job_pods

@@ -5,8 +5,8 @@ import random
 
 import pytest
 
-from stowplan_autoscaling.judge.aggregation.reviewing import checks_of
-from stowplan_autoscaling.runs.executors.runner import InProcess
+from stowplan_autoscaling.questions.judge.aggregation.reviewing import checks_of
+from stowplan_autoscaling.questions.runs.executors.runner import InProcess
 from stowplan_operator.planning import Inputs, Proposal
 from stowplan_operator.planning.driver import answered
 from stowplan_operator.planning.question import Question

@@ -7,11 +7,13 @@ from copy import deepcopy
 import pytest
 from msgspec.structs import replace
 
-from stowplan_autoscaling.experiment import compare, plan_of, release_runs
-from stowplan_autoscaling.experiment.comparison import read_comparison
-from stowplan_autoscaling.runs.executors import release_cell
-from stowplan_autoscaling.runs.executors.executor import Silent
-from stowplan_autoscaling.runs.executors.runner import InProcess
+from stowplan_autoscaling.questions.judge.plan import plan_of
+from stowplan_autoscaling.questions.plan import release_runs
+from stowplan_autoscaling.questions.plan.comparing import compare
+from stowplan_autoscaling.questions.plan.comparison import read_comparison
+from stowplan_autoscaling.questions.runs.executors import release_cell
+from stowplan_autoscaling.questions.runs.executors.executor import Silent
+from stowplan_autoscaling.questions.runs.executors.runner import InProcess
 from stowplan_operator.planning.gate import cost_objections
 from stowplan_operator.planning.predictions import prediction_of
 from support.drill_clusters import Cluster

@@ -5,8 +5,8 @@ from copy import deepcopy
 
 import pytest
 
-from stowplan_autoscaling.fitting import Settings
-from stowplan_autoscaling.fitting.snapshot_cost import snapshot_cost
+from stowplan_autoscaling.questions.fitting import Settings
+from stowplan_autoscaling.questions.fitting.snapshot_cost import snapshot_cost
 from support.commands import invoke
 from support.eks_dump import autoscaler, stored, template, workload
 from support.production_dumps import cluster, custom, file_of, plan

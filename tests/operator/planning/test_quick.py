@@ -9,12 +9,12 @@ import yaml
 from benchmarks.typical_cluster import TypicalCluster
 from benchmarks.typical_plan import served
 from stowplan_autoscaling.experiment import plan_of
-from stowplan_autoscaling.experiment.small_run.reach import reach_of
-from stowplan_autoscaling.fitting import Settings, Signal, fit, simulation
-from stowplan_autoscaling.judge.pricing.placement import Placement
+from stowplan_autoscaling.questions.fitting import Settings, Signal, fit, simulation
+from stowplan_autoscaling.questions.judge.pricing.placement import Placement
+from stowplan_autoscaling.questions.plan.small_run.reach import reach_of
 from stowplan_operator.planning import Inputs, quick
-from stowplan_operator.recording import Contents, write_recording
-from stowplan_operator.snapshot.writing import SnapshotResult
+from stowplan_operator.sources.recording import Contents, write_recording
+from stowplan_operator.sources.snapshot.writing import SnapshotResult
 from support.before_replay import ending_before_replay
 from support.commands import invoke
 from support.drill_clusters import Cluster

@@ -6,8 +6,8 @@ from copy import deepcopy
 import numpy as np
 import pytest
 
-from stowplan_operator.recording import Contents, write_recording
-from stowplan_operator.snapshot.writing import SnapshotResult
+from stowplan_operator.sources.recording import Contents, write_recording
+from stowplan_operator.sources.snapshot.writing import SnapshotResult
 from support.before_replay import ending_before_replay
 from support.commands import invoke
 from support.few_services import few_services

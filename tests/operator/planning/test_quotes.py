@@ -4,7 +4,7 @@ import json
 
 import pytest
 
-from autoscaling.pools.objects import node_class, node_pool
+from autoscaling.cosim.loading.pools.objects import node_class, node_pool
 from support.broken_dumps import MORNING, condition, dumped, event, failing, node, pending, workload
 from support.commands import invoke
 

@@ -6,17 +6,17 @@ from copy import deepcopy
 import pytest
 from msgspec.structs import replace
 
-from stowplan_autoscaling.cosim.rehearsals.stripping import stripped
-from stowplan_autoscaling.diff.effects import changes_between
-from stowplan_autoscaling.diff.exercised import is_exercised
+from stowplan_autoscaling.cosim.engine.rehearsals.stripping import stripped
+from stowplan_autoscaling.cosim.loading.admission.applying import CHANGED
+from stowplan_autoscaling.cosim.loading.owners import at, put
 from stowplan_autoscaling.experiment import plan_of
-from stowplan_autoscaling.judge.checks.rebuilt import may_crowd_out_jobs, rebuilt_findings
-from stowplan_autoscaling.judge.checks.rollout import Releases
-from stowplan_autoscaling.judge.checks.static import static_findings
-from stowplan_autoscaling.judge.verdicts.later_cost import cost_rulings
-from stowplan_autoscaling.loading.admission.applying import CHANGED
-from stowplan_autoscaling.loading.owners import at, put
-from stowplan_autoscaling.runs.measures.footprints import Footprint
+from stowplan_autoscaling.questions.diff.effects import changes_between
+from stowplan_autoscaling.questions.diff.exercised import is_exercised
+from stowplan_autoscaling.questions.judge.checks.rebuilt import may_crowd_out_jobs, rebuilt_findings
+from stowplan_autoscaling.questions.judge.checks.rollout import Releases
+from stowplan_autoscaling.questions.judge.checks.static import static_findings
+from stowplan_autoscaling.questions.judge.verdicts.later_cost import cost_rulings
+from stowplan_autoscaling.questions.runs.measures.footprints import Footprint
 from support.drill_clusters import ZONE, Cluster
 from support.eks_dump import stored, template, workload
 from support.priced_clusters import grouped, plan

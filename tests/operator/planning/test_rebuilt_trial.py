@@ -2,9 +2,9 @@
 
 import pytest
 
-from stowplan_autoscaling.ecosystem.workload_kinds import WORKLOAD_KINDS
+from stowplan_autoscaling.cosim.loading.schema.fields import RULES
 from stowplan_autoscaling.experiment import plan_of
-from stowplan_autoscaling.loading.schema.fields import RULES
+from stowplan_autoscaling.inputs.ecosystem.workload_kinds import WORKLOAD_KINDS
 from support.drill_clusters import Cluster
 from support.furnished_clusters import furnished
 from support.rebuilt_trial import ask, outages

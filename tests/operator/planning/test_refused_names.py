@@ -4,7 +4,7 @@ import re
 
 import pytest
 
-from stowplan_autoscaling.edits.edit import ObjectEdit
+from stowplan_autoscaling.cosim.edits.edit import ObjectEdit
 from stowplan_autoscaling.inputs.errors import InputError
 from stowplan_operator.planning.proposal.change import Proposal, ProposedChange
 from stowplan_operator.planning.proposal.mistakes import refuse_mistakes

@@ -3,9 +3,9 @@
 import pytest
 from click.testing import CliRunner
 
-from stowplan_autoscaling.answer.field_phrases import phrases_of
-from stowplan_autoscaling.diff.manifests import Diff
-from stowplan_autoscaling.loading.owners import put
+from stowplan_autoscaling.cosim.loading.owners import put
+from stowplan_autoscaling.questions.answer.field_phrases import phrases_of
+from stowplan_autoscaling.questions.diff.manifests import Diff
 from stowplan_operator.cli import cli
 from stowplan_operator.planning.proposal.review import gaps_of
 from support.pull_requests import CHART, CONFIG, workload

@@ -4,14 +4,14 @@ from random import Random
 
 import pytest
 
-from stowplan_autoscaling.answer.change_answer import answer_of
+from stowplan_autoscaling.base.text.markdown import markdown
 from stowplan_autoscaling.cosim import Run
+from stowplan_autoscaling.cosim.results.findings.edits import set_argument
 from stowplan_autoscaling.drills import Settings
-from stowplan_autoscaling.drills.answer import answer_of as drill_answer
+from stowplan_autoscaling.questions.answer.change_answer import answer_of
+from stowplan_autoscaling.questions.drill.answer import answer_of as drill_answer
 from stowplan_autoscaling.resources import load_simulation
 from stowplan_autoscaling.results import NullSink
-from stowplan_autoscaling.results.findings.edits import set_argument
-from stowplan_autoscaling.text.markdown import markdown
 from stowplan_operator.planning import Inputs, Proposal, drill, plan
 from support.drill_clusters import ZONE, Cluster
 from support.edits import proposed

@@ -6,19 +6,19 @@ from copy import deepcopy
 
 import pytest
 
-from stowplan_autoscaling.cosim.assembly import Assembly
-from stowplan_autoscaling.cosim.observers.loop_reports import loop_reports
-from stowplan_autoscaling.cosim.rehearsals.stripping import stripped
-from stowplan_autoscaling.diff.effects import changes_between
+from stowplan_autoscaling.base.kernel import MINUTE, SECOND
+from stowplan_autoscaling.cosim.engine.assembly import Assembly
+from stowplan_autoscaling.cosim.engine.observers.loop_reports import loop_reports
+from stowplan_autoscaling.cosim.engine.rehearsals.stripping import stripped
+from stowplan_autoscaling.cosim.loading.owners import put
+from stowplan_autoscaling.cosim.results.sink import NullSink
 from stowplan_autoscaling.experiment import compare, plan_of
-from stowplan_autoscaling.judge.checks.rebuilt import rebuilt_findings
-from stowplan_autoscaling.judge.checks.rollout import Releases
-from stowplan_autoscaling.judge.checks.static import static_findings
-from stowplan_autoscaling.kernel import MINUTE, SECOND
-from stowplan_autoscaling.loading.owners import put
+from stowplan_autoscaling.questions.diff.effects import changes_between
+from stowplan_autoscaling.questions.judge.checks.rebuilt import rebuilt_findings
+from stowplan_autoscaling.questions.judge.checks.rollout import Releases
+from stowplan_autoscaling.questions.judge.checks.static import static_findings
+from stowplan_autoscaling.questions.runs.executors.runner import InProcess
 from stowplan_autoscaling.results import Recorder, RunHeader
-from stowplan_autoscaling.results.sink import NullSink
-from stowplan_autoscaling.runs.executors.runner import InProcess
 from support.drill_clusters import ZONE, Cluster
 from support.eks_dump import workload
 from support.priced_clusters import plan

@@ -7,11 +7,11 @@ import pytest
 from msgspec.structs import replace
 
 from stowplan_autoscaling.experiment import compare, plan_of
-from stowplan_autoscaling.experiment.comparison import read_comparison
-from stowplan_autoscaling.judge.verdicts.side_effects import side_effects_of
-from stowplan_autoscaling.judge.verdicts.statistics import band
-from stowplan_autoscaling.judge.verdicts.subject import Subject
-from stowplan_autoscaling.runs.executors.runner import InProcess
+from stowplan_autoscaling.questions.judge.verdicts.side_effects import side_effects_of
+from stowplan_autoscaling.questions.judge.verdicts.statistics import band
+from stowplan_autoscaling.questions.judge.verdicts.subject import Subject
+from stowplan_autoscaling.questions.plan.comparison import read_comparison
+from stowplan_autoscaling.questions.runs.executors.runner import InProcess
 from stowplan_operator.planning.predictions import prediction_of
 from support.drill_clusters import Cluster
 from support.eks_dump import stored

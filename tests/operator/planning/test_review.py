@@ -4,14 +4,14 @@ from dataclasses import replace
 
 import pytest
 
-from stowplan_autoscaling.diff.effects import changes_between
+from stowplan_autoscaling.cosim.loading.admission.pod_security import ENFORCE
+from stowplan_autoscaling.cosim.loading.owners import put
 from stowplan_autoscaling.experiment import plan_of
 from stowplan_autoscaling.inputs import InputError
 from stowplan_autoscaling.inputs.needs import MIN_READY
-from stowplan_autoscaling.judge.aggregation.reviewing import review_of
-from stowplan_autoscaling.judge.confidence.coverage import changes_of
-from stowplan_autoscaling.loading.admission.pod_security import ENFORCE
-from stowplan_autoscaling.loading.owners import put
+from stowplan_autoscaling.questions.diff.effects import changes_between
+from stowplan_autoscaling.questions.judge.aggregation.reviewing import review_of
+from stowplan_autoscaling.questions.judge.confidence.coverage import changes_of
 from stowplan_operator.planning import prepared
 from support.pull_requests import CHART, CLASS, HPA, workload
 

@@ -9,9 +9,9 @@ import pytest
 import yaml
 
 from conformance.drivers.scheduler.scenario import First
-from stowplan_autoscaling.diff.effects import changes_between
+from stowplan_autoscaling.cosim.loading.schedulers.running import running_schedulers
 from stowplan_autoscaling.experiment import plan_of
-from stowplan_autoscaling.loading.schedulers.running import running_schedulers
+from stowplan_autoscaling.questions.diff.effects import changes_between
 from stowplan_operator.planning import Inputs, Proposal, plan, prepared
 from stowplan_operator.planning.proposal.scheduler_baseline import with_base_schedulers, with_shown_policy
 from stowplan_scheduler.scheduler import Scheduler

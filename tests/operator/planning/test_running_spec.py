@@ -8,15 +8,15 @@ from zipfile import ZipFile
 
 import pytest
 
+from stowplan_autoscaling.cosim.loading.schedulers.running import running_schedulers
 from stowplan_autoscaling.experiment import plan_of
-from stowplan_autoscaling.loading.schedulers.running import running_schedulers
 from stowplan_operator.api.call import reply_of
 from stowplan_operator.planning import prepared
-from stowplan_operator.recording import Recording
 from stowplan_operator.resources.running_spec import published_spec
-from stowplan_operator.snapshot.listing import Lister
-from stowplan_operator.snapshot.redaction import redact_dump
-from stowplan_operator.snapshot.writing import stream_snapshot
+from stowplan_operator.sources.recording import Recording
+from stowplan_operator.sources.snapshot.listing import Lister
+from stowplan_operator.sources.snapshot.redaction import redact_dump
+from stowplan_operator.sources.snapshot.writing import stream_snapshot
 from stowplan_scheduler.config import effective_profiles
 from support.provider_settings import scheduler_profile
 from support.pull_requests import workload

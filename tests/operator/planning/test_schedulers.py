@@ -9,16 +9,16 @@ from pathlib import Path
 import pytest
 from click.testing import CliRunner
 
-from stowplan_autoscaling.diff.effects import changes_between
-from stowplan_autoscaling.diff.view import diff_of
+from stowplan_autoscaling.cosim.loading.schedulers.running import running_schedulers, with_snapshot_data
 from stowplan_autoscaling.experiment import plan_of
 from stowplan_autoscaling.inputs import InputError
-from stowplan_autoscaling.loading.schedulers.running import running_schedulers, with_snapshot_data
-from stowplan_autoscaling.runs.executors.cell import run_cell
+from stowplan_autoscaling.questions.diff.effects import changes_between
+from stowplan_autoscaling.questions.diff.view import diff_of
+from stowplan_autoscaling.questions.runs.executors.cell import run_cell
 from stowplan_operator.cli import cli
 from stowplan_operator.planning import Inputs, plan, prepared
-from stowplan_operator.snapshot.anonymizer import Anonymizer
-from stowplan_operator.snapshot.redaction import redact
+from stowplan_operator.sources.snapshot.anonymizer import Anonymizer
+from stowplan_operator.sources.snapshot.redaction import redact
 from stowplan_scheduler.config import effective_profiles
 from support.provider_settings import (
     DESCRIBED,

@@ -6,8 +6,8 @@ from pathlib import Path
 
 import pytest
 
-from stowplan_autoscaling.ecosystem.controllers import INJECTORS
-from stowplan_autoscaling.loading.workloads.sidecar_sizes import annotated_resources
+from stowplan_autoscaling.cosim.loading.workloads.sidecar_sizes import annotated_resources
+from stowplan_autoscaling.inputs.ecosystem.controllers import INJECTORS
 from support.eks_dump import stored, workload
 from support.production_dumps import cluster, file_of, plan
 

@@ -5,11 +5,11 @@ from collections import Counter
 import numpy as np
 import pytest
 
-from stowplan_autoscaling.cosim.rehearsals.rebuilt import RebuiltCluster
-from stowplan_autoscaling.cosim.rehearsals.stripping import stripped
-from stowplan_autoscaling.judge.checks.rollout import Releases
-from stowplan_autoscaling.loading.load import load_simulation
-from stowplan_autoscaling.loading.owners import Owners, at
+from stowplan_autoscaling.cosim.engine.rehearsals.rebuilt import RebuiltCluster
+from stowplan_autoscaling.cosim.engine.rehearsals.stripping import stripped
+from stowplan_autoscaling.cosim.loading.load import load_simulation
+from stowplan_autoscaling.cosim.loading.owners import Owners, at
+from stowplan_autoscaling.questions.judge.checks.rollout import Releases
 from support.drill_clusters import Cluster
 from support.eks_dump import workload
 from support.priced_clusters import grouped

@@ -2,7 +2,7 @@
 
 import pytest
 
-from stowplan_autoscaling.results.findings.wording import edit_wording
+from stowplan_autoscaling.cosim.results.findings.wording import edit_wording
 from support.drill_clusters import Cluster
 from support.eks_dump import SINCE, stored
 from support.priced_clusters import candidates, plan

@@ -4,17 +4,17 @@ from copy import deepcopy
 
 import pytest
 
-from stowplan_autoscaling.diff.manifests import Diff
-from stowplan_autoscaling.diff.pairs import changed_pairs
-from stowplan_autoscaling.diff.sync import Sync
-from stowplan_autoscaling.edits.edit import ObjectEdit
+from stowplan_autoscaling.cosim.edits.edit import ObjectEdit
+from stowplan_autoscaling.cosim.loading.owners import put
 from stowplan_autoscaling.inputs.errors import InputError
-from stowplan_autoscaling.judge.checks.losses import losses_of
-from stowplan_autoscaling.judge.checks.updates import refused_update
-from stowplan_autoscaling.loading.owners import put
+from stowplan_autoscaling.questions.diff.manifests import Diff
+from stowplan_autoscaling.questions.diff.pairs import changed_pairs
+from stowplan_autoscaling.questions.diff.sync import Sync
+from stowplan_autoscaling.questions.judge.checks.losses import losses_of
+from stowplan_autoscaling.questions.judge.checks.updates import refused_update
 from stowplan_operator.planning.proposal.mistakes import refuse_dropped_versions
-from stowplan_operator.snapshot.anonymizer import Anonymizer
-from stowplan_operator.snapshot.redaction import redact
+from stowplan_operator.sources.snapshot.anonymizer import Anonymizer
+from stowplan_operator.sources.snapshot.redaction import redact
 from support.eks_dump import autoscaler, workload
 from support.syncs import bound_claim, in_git, manifest, reading
 

@@ -5,7 +5,7 @@ from copy import deepcopy
 
 import pytest
 
-from stowplan_autoscaling.loading.pools.autoscaler_groups import failing_groups
+from stowplan_autoscaling.cosim.loading.pools.autoscaler_groups import failing_groups
 from support.broken_dumps import condition, dumped, pending
 from support.broken_dumps import node as dumped_node
 from support.drill_clusters import Cluster

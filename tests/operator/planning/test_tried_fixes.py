@@ -5,19 +5,19 @@ from unittest.mock import patch
 import pytest
 from msgspec.structs import replace
 
+from stowplan_autoscaling.cosim.edits.remedy import Remedy, Setting
+from stowplan_autoscaling.cosim.results.findings import edits
+from stowplan_autoscaling.cosim.results.findings.codes import CODES, REASONS
+from stowplan_autoscaling.cosim.results.findings.edits import set_argument
+from stowplan_autoscaling.cosim.results.report import FixEdit
 from stowplan_autoscaling.drills import Settings as DrillSettings
-from stowplan_autoscaling.edits.remedy import Remedy, Setting
 from stowplan_autoscaling.experiment import plan_of
-from stowplan_autoscaling.experiment.fixes import trials as fix_run
-from stowplan_autoscaling.experiment.fixes.trials import with_tried_fixes
-from stowplan_autoscaling.experiment.short_runs import ShortRuns
-from stowplan_autoscaling.results.findings import edits
-from stowplan_autoscaling.results.findings.codes import CODES, REASONS
-from stowplan_autoscaling.results.findings.edits import set_argument
-from stowplan_autoscaling.results.report import FixEdit
-from stowplan_autoscaling.runs.executors.executor import Silent
-from stowplan_autoscaling.runs.executors.runner import InProcess
-from stowplan_autoscaling.runs.storage.comparison import Finding
+from stowplan_autoscaling.questions.plan.fixes import trials as fix_run
+from stowplan_autoscaling.questions.plan.fixes.trials import with_tried_fixes
+from stowplan_autoscaling.questions.plan.short_runs import ShortRuns
+from stowplan_autoscaling.questions.runs.executors.executor import Silent
+from stowplan_autoscaling.questions.runs.executors.runner import InProcess
+from stowplan_autoscaling.questions.runs.storage.comparison import Finding
 from stowplan_operator.planning import Inputs, Proposal, drill, plan
 from stowplan_operator.planning.today import Today
 from support import priced_clusters

@@ -6,11 +6,11 @@ import re
 import pytest
 import yaml
 
-from stowplan_autoscaling.edits.setters import set_key
-from stowplan_autoscaling.edits.undo import edits_since, record_of
+from stowplan_autoscaling.cosim.edits.setters import set_key
+from stowplan_autoscaling.cosim.loading.owners import put
 from stowplan_autoscaling.inputs import config_maps
 from stowplan_autoscaling.inputs.errors import InputError
-from stowplan_autoscaling.loading.owners import put
+from stowplan_autoscaling.questions.patches.undo import edits_since, record_of
 from stowplan_operator.planning.proposal.change import Proposal, ProposedChange
 from stowplan_operator.resources.documents import configuration_of
 from support.edits import POD, built_in, proposed, snapshot_of

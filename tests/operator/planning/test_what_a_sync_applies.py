@@ -6,13 +6,13 @@ import pytest
 import yaml
 from msgspec.structs import replace
 
-from stowplan_autoscaling.answer.next_step import _unsynced_replicas
-from stowplan_autoscaling.edits.fields import with_field
+from stowplan_autoscaling.cosim.results.review import FieldChange, ObjectChange, Review
 from stowplan_autoscaling.experiment import plan_of
-from stowplan_autoscaling.judge.aggregation.reviewing import without_runs
-from stowplan_autoscaling.judge.checks.static import static_findings
-from stowplan_autoscaling.results.review import FieldChange, ObjectChange, Review
-from stowplan_autoscaling.runs.storage.comparison import Ruling
+from stowplan_autoscaling.questions.answer.next_step import _unsynced_replicas
+from stowplan_autoscaling.questions.judge.aggregation.reviewing import without_runs
+from stowplan_autoscaling.questions.judge.checks.static import static_findings
+from stowplan_autoscaling.questions.patches.fields import with_field
+from stowplan_autoscaling.questions.runs.storage.comparison import Ruling
 from stowplan_operator.planning import Proposal, prepared
 from support.commands import invoke
 from support.pull_requests import workload

@@ -5,11 +5,11 @@ from types import SimpleNamespace
 
 import pytest
 
-from stowplan_autoscaling.answer.change_answer import answer_of
-from stowplan_autoscaling.experiment.comparison import read_comparison
-from stowplan_autoscaling.report.write import write_report
-from stowplan_autoscaling.text.markdown import markdown
-from stowplan_operator.simulations.summary import summary_of
+from stowplan_autoscaling.base.text.markdown import markdown
+from stowplan_autoscaling.questions.answer.change_answer import answer_of
+from stowplan_autoscaling.questions.plan.comparison import read_comparison
+from stowplan_autoscaling.questions.report.write import write_report
+from stowplan_operator.handlers.simulations.runner.summary import summary_of
 from support.drill_clusters import Cluster
 from support.landing_clusters import configuration, default_spread, no_image_locality, packed_gpus, with_args
 from support.placebo_trial import PACKING, manifests

@@ -4,17 +4,17 @@ from dataclasses import replace
 
 import pytest
 
-from stowplan_autoscaling.diff.effects import changes_between
-from stowplan_autoscaling.edits.edit import ObjectEdit
+from stowplan_autoscaling.cosim.edits.edit import ObjectEdit
+from stowplan_autoscaling.cosim.loading.owners import put
 from stowplan_autoscaling.experiment import plan_of
 from stowplan_autoscaling.inputs import InputError
-from stowplan_autoscaling.judge.checks import rollout as rollout_check
-from stowplan_autoscaling.judge.checks.rebuilt import rebuilt_findings
-from stowplan_autoscaling.judge.checks.rollout import Releases, rollout_findings
-from stowplan_autoscaling.judge.checks.static import static_findings
-from stowplan_autoscaling.loading.owners import put
-from stowplan_autoscaling.runs.measures.footprints import Footprint
-from stowplan_autoscaling.spec.gaps import new_gap
+from stowplan_autoscaling.inputs.spec.gaps import new_gap
+from stowplan_autoscaling.questions.diff.effects import changes_between
+from stowplan_autoscaling.questions.judge.checks import rollout as rollout_check
+from stowplan_autoscaling.questions.judge.checks.rebuilt import rebuilt_findings
+from stowplan_autoscaling.questions.judge.checks.rollout import Releases, rollout_findings
+from stowplan_autoscaling.questions.judge.checks.static import static_findings
+from stowplan_autoscaling.questions.runs.measures.footprints import Footprint
 from stowplan_operator.planning import plan, prepared
 from stowplan_operator.planning.gate import statuses_of
 from stowplan_operator.planning.proposal.mistakes import refuse_mistakes
@@ -196,7 +196,7 @@ def test_the_answer_names_rollouts_that_were_not_rehearsed(change, monkeypatch):
 @pytest.mark.parametrize(("cpu", "codes"), [("5", ["rollout-not-rehearsed"]), ("500m", [])])
 def test_a_rehearsal_that_pending_pods_cut_short_withholds_the_verdict(change, monkeypatch, cpu, codes):
     """With 2,000 Pending pods on 2,500 full nodes, each rollout that it waited for took minutes."""
-    monkeypatch.setattr("stowplan_autoscaling.cosim.rehearsals.next_release._MOST_FAILED_ATTEMPTS", 0)
+    monkeypatch.setattr("stowplan_autoscaling.cosim.engine.rehearsals.next_release._MOST_FAILED_ATTEMPTS", 0)
     report = plan(*change([], [workload()], [workload(cpu=cpu)]), seeds=1)
     assert [gap.code for gap in report.coverage.gaps_of("proposed") if gap.code.startswith("rollout")] == codes
 

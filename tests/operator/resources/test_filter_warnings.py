@@ -5,11 +5,11 @@ import re
 import pytest
 import yaml
 
+from stowplan_operator.handlers.simulations.runner.profiles import manifest_of
 from stowplan_operator.resources.documents import configuration_of
 from stowplan_operator.resources.problems import summary
 from stowplan_operator.resources.profile_warnings import configuration_warnings, profile_warnings
 from stowplan_operator.resources.reading import read_profile
-from stowplan_operator.simulations.profiles import manifest_of
 from stowplan_scheduler.config import effective_profiles, load_configuration
 from stowplan_scheduler.config.filters import DEFAULT_FILTERS, NEWER_FILTERS
 from stowplan_scheduler.config.merge import DEFAULT_PLUGINS

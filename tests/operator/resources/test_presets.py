@@ -8,7 +8,7 @@ from typing import Any
 import pytest
 import yaml
 
-from stowplan_autoscaling.loading.load import load_simulation
+from stowplan_autoscaling.cosim.loading.load import load_simulation
 from stowplan_operator.resources.compile import compile_profile, profile_hash
 from stowplan_operator.resources.differences import Effective, differences, of_configuration, of_profile
 from stowplan_operator.resources.node_pool import NodePool, as_simulated

@@ -12,7 +12,7 @@ import pytest
 from stowplan_operator.api.call import Call, Reply
 from stowplan_operator.api.kinds import WATCHED
 from stowplan_operator.api.store import Change
-from stowplan_operator.pools.view import DISPENSABLE
+from stowplan_operator.handlers.node_pools.engine.view import DISPENSABLE
 from stowplan_operator.worker.informers import Informers
 from stowplan_operator.worker.machine import UNREAD
 from stowplan_scheduler.objects import Namespace, Node, ObjectMeta, Pod

@@ -13,7 +13,7 @@ from hypothesis import HealthCheck, given, settings
 from hypothesis import strategies as st
 
 from conformance.drivers.scheduler.scenario import First
-from stowplan_operator.bench.measure import place
+from stowplan_operator.cli.benchmark.measure import place
 from stowplan_scheduler.cache import counters
 from stowplan_scheduler.cache.counters import Contribution, TopologyCounter
 from stowplan_scheduler.cache.node_info import NodeInfo

@@ -24,7 +24,7 @@ from stowplan_autoscaling.cluster.errors import ForbiddenError
 from stowplan_autoscaling.cluster.objects.batch import Job, complete_job
 from stowplan_autoscaling.cluster.objects.quota import LimitRange, ResourceQuota, default_limit_range
 from stowplan_autoscaling.cluster.pods import PENDING, ClusterPod
-from stowplan_autoscaling.ecosystem.controllers import INJECTED_CONTAINERS
+from stowplan_autoscaling.inputs.ecosystem.controllers import INJECTED_CONTAINERS
 from stowplan_autoscaling.inputs.storage.claims import with_default_class
 from stowplan_scheduler.defaulting import (
     PriorityConflictError,

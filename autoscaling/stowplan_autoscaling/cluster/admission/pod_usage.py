@@ -11,6 +11,7 @@ from collections.abc import Collection, Iterable
 from dataclasses import dataclass
 from typing import Final
 
+from stowplan_autoscaling.base.kernel import SECOND
 from stowplan_autoscaling.cluster.objects.quota import (
     BEST_EFFORT,
     CROSS_NAMESPACE_POD_AFFINITY,
@@ -21,7 +22,6 @@ from stowplan_autoscaling.cluster.objects.quota import (
     ScopeRequirement,
 )
 from stowplan_autoscaling.cluster.pods import FAILED, SUCCEEDED, ClusterPod
-from stowplan_autoscaling.kernel import SECOND
 from stowplan_scheduler.names import is_dra_extended_resource, is_hugepage_resource, is_native_resource
 from stowplan_scheduler.objects import PodAffinity, PodSpec, ResourceRequirements
 from stowplan_scheduler.resources import pod_requests as live_requests

@@ -16,9 +16,9 @@ from stowplan_autoscaling.cluster.work_queue import Steps, WorkQueue
 from stowplan_scheduler.objects import controller_of, key_of
 
 if TYPE_CHECKING:
+    from stowplan_autoscaling.base.kernel import Kernel
     from stowplan_autoscaling.cluster.client import Client
     from stowplan_autoscaling.cluster.informers import Informers
-    from stowplan_autoscaling.kernel import Kernel
 
 OWNERS: Final = ("Deployment", "ReplicaSet", "StatefulSet", "DaemonSet", "Job", "CronJob")
 """Kinds that own others."""

@@ -10,19 +10,19 @@ from typing import TYPE_CHECKING, Final
 
 from msgspec.structs import replace
 
+from stowplan_autoscaling.base.kernel import SECOND, Timer
 from stowplan_autoscaling.cluster.errors import NotFoundError
 from stowplan_autoscaling.cluster.pods import ENDED, FAILED, TRUE, ClusterPod
-from stowplan_autoscaling.kernel import SECOND, Timer
 
 from .node_lifecycle.conditions import ready_status
 
 if TYPE_CHECKING:
     from collections.abc import Container, Iterable
 
+    from stowplan_autoscaling.base.kernel import Kernel
     from stowplan_autoscaling.cluster.client import Client
     from stowplan_autoscaling.cluster.informers import Informers
     from stowplan_autoscaling.cluster.work_queue import Steps
-    from stowplan_autoscaling.kernel import Kernel
 
 CHECK_PERIOD: Final = 20 * SECOND
 QUARANTINE: Final = 40 * SECOND

@@ -12,6 +12,7 @@ from typing import TYPE_CHECKING, Final
 
 from msgspec.structs import replace
 
+from stowplan_autoscaling.base.kernel import SECOND, whole_seconds
 from stowplan_autoscaling.cluster.client import SlowStart
 from stowplan_autoscaling.cluster.deletion_order import choose_victims
 from stowplan_autoscaling.cluster.errors import ApiError, ConflictError, NotFoundError
@@ -21,13 +22,12 @@ from stowplan_autoscaling.cluster.objects.conditions import condition_of
 from stowplan_autoscaling.cluster.pod_template import pod_from_template
 from stowplan_autoscaling.cluster.pods import ClusterPod
 from stowplan_autoscaling.cluster.work_queue import Steps, WorkQueue
-from stowplan_autoscaling.kernel import SECOND, whole_seconds
 from stowplan_scheduler.objects import OwnerReference, controller_of, key_of
 
 if TYPE_CHECKING:
+    from stowplan_autoscaling.base.kernel import Kernel
     from stowplan_autoscaling.cluster.client import Client
     from stowplan_autoscaling.cluster.informers import Informers, PodGroup
-    from stowplan_autoscaling.kernel import Kernel
 
 BURST_REPLICAS: Final = 500
 """Pods made or deleted in one sync."""

@@ -15,6 +15,7 @@ from typing import TYPE_CHECKING, Any, Final
 
 from msgspec.structs import replace
 
+from stowplan_autoscaling.base.kernel import MINUTE
 from stowplan_autoscaling.cluster.admission.amounts import ONE, ZERO, Amounts, add, masked, parse_amounts, same, texts
 from stowplan_autoscaling.cluster.admission.pod_usage import (
     ENDED,
@@ -28,14 +29,13 @@ from stowplan_autoscaling.cluster.admission.resources import NAMESPACED, tracked
 from stowplan_autoscaling.cluster.informers import GONE, MADE
 from stowplan_autoscaling.cluster.objects.quota import ResourceQuota, ResourceQuotaStatus
 from stowplan_autoscaling.cluster.work_queue import Steps, WorkQueue
-from stowplan_autoscaling.kernel import MINUTE
 from stowplan_scheduler.objects import key_of
 
 if TYPE_CHECKING:
+    from stowplan_autoscaling.base.kernel import Kernel
     from stowplan_autoscaling.cluster.client import Client
     from stowplan_autoscaling.cluster.informers import Informers
     from stowplan_autoscaling.cluster.pods import ClusterPod
-    from stowplan_autoscaling.kernel import Kernel
 
 KIND: Final = "ResourceQuota"
 FULL_SYNC_PERIOD: Final = 5 * MINUTE

@@ -10,21 +10,21 @@ from typing import TYPE_CHECKING, Final
 
 from msgspec.structs import replace
 
+from stowplan_autoscaling.base.kernel import MILLISECOND, SECOND, Timer
 from stowplan_autoscaling.cluster.errors import ApiError
 from stowplan_autoscaling.cluster.eviction import with_disruption_target
 from stowplan_autoscaling.cluster.work_queue import Steps
-from stowplan_autoscaling.kernel import MILLISECOND, SECOND, Timer
 from stowplan_scheduler.objects import ObjectMeta, Taint, Toleration
 from stowplan_scheduler.tolerations import NO_EXECUTE, tolerates
 
 if TYPE_CHECKING:
     from collections.abc import Sequence
 
+    from stowplan_autoscaling.base.kernel import Kernel
     from stowplan_autoscaling.cluster.client import Client
     from stowplan_autoscaling.cluster.informers import Informers
     from stowplan_autoscaling.cluster.objects.nodes import Node
     from stowplan_autoscaling.cluster.pods import ClusterPod
-    from stowplan_autoscaling.kernel import Kernel
 
 ATTEMPTS: Final = 5
 PAUSE: Final = 10 * MILLISECOND

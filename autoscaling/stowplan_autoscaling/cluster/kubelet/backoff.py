@@ -8,7 +8,7 @@ from __future__ import annotations
 
 from typing import Final
 
-from stowplan_autoscaling.kernel import MINUTE, SECOND
+from stowplan_autoscaling.base.kernel import MINUTE, SECOND
 
 IMAGE_INITIAL: Final = 10 * SECOND
 IMAGE_MAX: Final = 300 * SECOND

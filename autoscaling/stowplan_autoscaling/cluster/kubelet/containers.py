@@ -13,7 +13,7 @@ from .images import default_policy
 from .probes import LIVENESS, READINESS, STARTUP, ProbeWorker
 
 if TYPE_CHECKING:
-    from stowplan_autoscaling.kernel import Timer
+    from stowplan_autoscaling.base.kernel import Timer
     from stowplan_scheduler.objects import Container, PodSpec
 
     from .application import ApplicationModel, ContainerModel

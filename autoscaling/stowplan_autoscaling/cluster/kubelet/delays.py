@@ -11,7 +11,7 @@ from dataclasses import dataclass, field
 from statistics import NormalDist
 from typing import Final
 
-from stowplan_autoscaling.kernel import nanoseconds
+from stowplan_autoscaling.base.kernel import nanoseconds
 
 _NORMAL: Final = NormalDist()
 _SMALLEST: Final = 1e-12

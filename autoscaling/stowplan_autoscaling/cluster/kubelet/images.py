@@ -12,13 +12,13 @@ from collections.abc import Callable
 from functools import lru_cache
 from typing import TYPE_CHECKING, Final
 
-from stowplan_autoscaling.kernel import MINUTE, SECOND, nanoseconds
+from stowplan_autoscaling.base.kernel import MINUTE, SECOND, nanoseconds
 
 from .application import ALWAYS, IF_NOT_PRESENT, NEVER
 
 if TYPE_CHECKING:
-    from stowplan_autoscaling.kernel import Kernel
-    from stowplan_autoscaling.streams import Streams
+    from stowplan_autoscaling.base.kernel import Kernel
+    from stowplan_autoscaling.base.streams import Streams
 
     from .config import ImageCatalog, KubeletConfig
 

@@ -15,10 +15,10 @@ from collections.abc import Callable
 from contextlib import suppress
 from typing import TYPE_CHECKING, Final, Protocol
 
+from stowplan_autoscaling.base.kernel import SECOND, nanoseconds
 from stowplan_autoscaling.cluster.errors import ConflictError, NotFoundError
 from stowplan_autoscaling.cluster.feed import Change, ChangeType
 from stowplan_autoscaling.cluster.pods import ENDED, RUNNING, ClusterPod
-from stowplan_autoscaling.kernel import SECOND, nanoseconds
 
 from .admission import RequestCache
 from .application import ApplicationModel
@@ -29,12 +29,12 @@ from .takeover import adopt, resume
 from .timeline import PodTimeline
 
 if TYPE_CHECKING:
+    from stowplan_autoscaling.base.kernel import Kernel
+    from stowplan_autoscaling.base.streams import Streams
     from stowplan_autoscaling.cluster.api_server import ApiServer
     from stowplan_autoscaling.cluster.client import Recorder
     from stowplan_autoscaling.cluster.feed import ChangeFeed
     from stowplan_autoscaling.cluster.objects.nodes import Node
-    from stowplan_autoscaling.kernel import Kernel
-    from stowplan_autoscaling.streams import Streams
 
 EVICTED: Final = "Evicted"
 OOM_KILLED: Final = "OOMKilled"

@@ -6,7 +6,7 @@ from typing import TYPE_CHECKING, Final
 
 from msgspec.structs import replace
 
-from stowplan_autoscaling.kernel import SECOND, nanoseconds
+from stowplan_autoscaling.base.kernel import SECOND, nanoseconds
 from stowplan_scheduler.objects import ContainerImage
 from stowplan_scheduler.resources import Resource
 
@@ -14,10 +14,10 @@ from .admission import NodeBudget
 from .images import NodeImages
 
 if TYPE_CHECKING:
+    from stowplan_autoscaling.base.kernel import Kernel
+    from stowplan_autoscaling.base.streams import Streams
     from stowplan_autoscaling.cluster.api_server import ApiServer
     from stowplan_autoscaling.cluster.objects.nodes import Node
-    from stowplan_autoscaling.kernel import Kernel
-    from stowplan_autoscaling.streams import Streams
 
     from .config import ImageCatalog, KubeletConfig
     from .pod_worker import PodWorker

@@ -13,8 +13,8 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING, Final
 
+from stowplan_autoscaling.base.kernel import SECOND, nanoseconds
 from stowplan_autoscaling.cluster.pods import ENDED, FAILED, FALSE, PENDING, RUNNING, TRUE, ClusterPod
-from stowplan_autoscaling.kernel import SECOND, nanoseconds
 
 from .application import NEVER
 from .backoff import BACK_OFF, JITTER, BackOff
@@ -29,7 +29,7 @@ from .termination import Termination, grace_period
 from .timeline import PodTimeline
 
 if TYPE_CHECKING:
-    from stowplan_autoscaling.kernel import Timer
+    from stowplan_autoscaling.base.kernel import Timer
     from stowplan_scheduler.resources import Resource
 
     from .application import ApplicationModel

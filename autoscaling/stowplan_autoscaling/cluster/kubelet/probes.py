@@ -14,10 +14,10 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING, Final, NamedTuple
 
-from stowplan_autoscaling.kernel import SECOND, whole_seconds
+from stowplan_autoscaling.base.kernel import SECOND, whole_seconds
 
 if TYPE_CHECKING:
-    from stowplan_autoscaling.kernel import Timer
+    from stowplan_autoscaling.base.kernel import Timer
 
     from .application import Probe
 

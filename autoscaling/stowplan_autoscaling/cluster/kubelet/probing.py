@@ -12,7 +12,7 @@ from .backoff import JITTER
 from .probes import READINESS, STARTUP, ProbeWorker, Verdict
 
 if TYPE_CHECKING:
-    from stowplan_autoscaling.kernel import Timer
+    from stowplan_autoscaling.base.kernel import Timer
 
     from .containers import ContainerState
     from .pod_worker import PodWorker

@@ -14,8 +14,8 @@ from dataclasses import dataclass, field
 from enum import Enum, auto
 from typing import TYPE_CHECKING, Final
 
+from stowplan_autoscaling.base.kernel import MINUTE
 from stowplan_autoscaling.inputs.storage.drivers import driver_of, is_attached, is_exclusive
-from stowplan_autoscaling.kernel import MINUTE
 from stowplan_scheduler.objects import (
     ObjectMeta,
     VolumeAttachment,
@@ -27,12 +27,12 @@ from stowplan_scheduler.objects import (
 from .kinds import ATTACHMENT, CLAIM, CSI_DRIVER, VOLUME
 
 if TYPE_CHECKING:
+    from stowplan_autoscaling.base.kernel import Kernel
+    from stowplan_autoscaling.base.streams import Streams
     from stowplan_autoscaling.cluster.api_server import ApiServer
     from stowplan_autoscaling.cluster.client import Recorder
     from stowplan_autoscaling.cluster.kubelet.delays import Delay
     from stowplan_autoscaling.cluster.pods import ClusterPod
-    from stowplan_autoscaling.kernel import Kernel
-    from stowplan_autoscaling.streams import Streams
     from stowplan_scheduler.objects import PersistentVolume
 
 MAX_WAIT_FOR_UNMOUNT: Final = 6 * MINUTE

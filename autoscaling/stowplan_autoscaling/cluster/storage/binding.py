@@ -35,10 +35,10 @@ from stowplan_scheduler.objects import (
 from .kinds import CLAIM, CLASS, VOLUME
 
 if TYPE_CHECKING:
+    from stowplan_autoscaling.base.kernel import Kernel
+    from stowplan_autoscaling.base.streams import Streams
     from stowplan_autoscaling.cluster.api_server import ApiServer
     from stowplan_autoscaling.cluster.kubelet.delays import Delay
-    from stowplan_autoscaling.kernel import Kernel
-    from stowplan_autoscaling.streams import Streams
 
 
 class VolumeController:

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from typing import Final
 
-from stowplan_autoscaling.ecosystem.workload_kinds import ARGO_ROLLOUT
+from stowplan_autoscaling.inputs.ecosystem.workload_kinds import ARGO_ROLLOUT
 
 from .argo_rollouts import ArgoRollouts
 from .converter import Converter, Object, TemplateRef

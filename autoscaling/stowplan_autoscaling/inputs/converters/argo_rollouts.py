@@ -11,8 +11,8 @@ from typing import Any, ClassVar, Final
 
 import msgspec
 
-from stowplan_autoscaling.ecosystem.workload_kinds import ARGO_ROLLOUT
 from stowplan_autoscaling.inputs.decode import explain, without_nulls
+from stowplan_autoscaling.inputs.ecosystem.workload_kinds import ARGO_ROLLOUT
 from stowplan_autoscaling.inputs.errors import FieldError, shown
 from stowplan_autoscaling.inputs.shapes import WITHHELD, Shape, fields, presence
 

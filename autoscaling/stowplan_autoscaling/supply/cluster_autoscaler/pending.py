@@ -10,7 +10,7 @@ from collections.abc import Iterable, Sequence
 
 from msgspec.structs import replace
 
-from stowplan_autoscaling.kernel import SECOND
+from stowplan_autoscaling.base.kernel import SECOND
 from stowplan_autoscaling.supply.go_sort import go_sorted
 from stowplan_scheduler.config.gotext import parse_duration
 from stowplan_scheduler.framework.pod_info import PodInfo, PodInterner

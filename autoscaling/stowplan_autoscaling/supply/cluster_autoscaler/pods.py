@@ -8,7 +8,7 @@ from __future__ import annotations
 
 from typing import Final
 
-from stowplan_autoscaling.kernel import SECOND
+from stowplan_autoscaling.base.kernel import SECOND
 from stowplan_scheduler.framework.pod_info import PodInfo
 from stowplan_scheduler.objects import Node, Pod, controller_of
 from stowplan_scheduler.quantity import parse_quantity

@@ -15,7 +15,7 @@ from __future__ import annotations
 from collections.abc import Iterable, Mapping, Sequence
 from typing import Final
 
-from stowplan_autoscaling.kernel import MINUTE
+from stowplan_autoscaling.base.kernel import MINUTE
 from stowplan_scheduler.cache.node_info import NodeInfo
 from stowplan_scheduler.config import KubeSchedulerConfiguration
 from stowplan_scheduler.framework.pod_info import PodInfo

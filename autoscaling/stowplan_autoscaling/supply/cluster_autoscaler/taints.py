@@ -7,7 +7,7 @@ from __future__ import annotations
 
 from typing import Final
 
-from stowplan_autoscaling.kernel import MINUTE, SECOND
+from stowplan_autoscaling.base.kernel import MINUTE, SECOND
 from stowplan_scheduler.objects import Node, Taint
 
 from .options import AutoscalingOptions

@@ -12,8 +12,8 @@ from typing import TYPE_CHECKING, Final
 
 from msgspec.structs import replace
 
+from stowplan_autoscaling.base.kernel import MINUTE
 from stowplan_autoscaling.cluster.controllers.daemon_set.placement import Placement, new_pod
-from stowplan_autoscaling.kernel import MINUTE
 from stowplan_scheduler.cache.node_info import NodeInfo
 from stowplan_scheduler.framework.pod_info import PodInfo, PodInterner
 from stowplan_scheduler.names import BETA_REGION_LABEL, BETA_ZONE_LABEL, REGION_LABEL, ZONE_LABEL

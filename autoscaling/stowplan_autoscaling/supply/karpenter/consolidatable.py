@@ -8,7 +8,7 @@ from __future__ import annotations
 
 from typing import Final
 
-from stowplan_autoscaling.kernel import SECOND
+from stowplan_autoscaling.base.kernel import SECOND
 
 from .node_claims import NodeClaim
 from .node_pools import NodePool

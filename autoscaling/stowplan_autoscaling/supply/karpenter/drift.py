@@ -7,7 +7,7 @@ from __future__ import annotations
 
 from typing import Final
 
-from stowplan_autoscaling.kernel import MINUTE
+from stowplan_autoscaling.base.kernel import MINUTE
 
 from .hashing import HASH_VERSION, template_hash
 from .instance_types import TypeTable

@@ -9,7 +9,7 @@ from collections.abc import Iterable, Mapping
 from dataclasses import dataclass, field
 from typing import Final
 
-from stowplan_autoscaling.kernel import SECOND
+from stowplan_autoscaling.base.kernel import SECOND
 from stowplan_scheduler.objects import Taint
 
 from .requirement import Requirement

@@ -5,7 +5,7 @@ from __future__ import annotations
 from dataclasses import dataclass
 from typing import Final
 
-from stowplan_autoscaling.kernel import SECOND
+from stowplan_autoscaling.base.kernel import SECOND
 
 from .labels import GROUP, WELL_KNOWN
 from .releases import DEFAULT_RULES, CoreRules

@@ -7,7 +7,7 @@ from __future__ import annotations
 
 from typing import Final
 
-from stowplan_autoscaling.kernel import SECOND
+from stowplan_autoscaling.base.kernel import SECOND
 
 from .claims import Claim
 from .cluster_state import ClusterState

@@ -12,8 +12,8 @@ from typing import TYPE_CHECKING, Final
 
 from msgspec.structs import replace
 
+from stowplan_autoscaling.base.kernel import MINUTE, Kernel
 from stowplan_autoscaling.cluster.controllers.daemon_set.placement import new_pod
-from stowplan_autoscaling.kernel import MINUTE, Kernel
 from stowplan_scheduler.objects import key_of
 
 if TYPE_CHECKING:

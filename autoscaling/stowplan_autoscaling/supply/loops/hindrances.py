@@ -13,7 +13,7 @@ from __future__ import annotations
 from collections.abc import Iterable
 from typing import TYPE_CHECKING, Final
 
-from stowplan_autoscaling.kernel import FOREVER, MINUTE
+from stowplan_autoscaling.base.kernel import FOREVER, MINUTE
 from stowplan_autoscaling.supply.karpenter.labels import DO_NOT_DISRUPT
 from stowplan_autoscaling.supply.karpenter.pods import is_disruptable
 

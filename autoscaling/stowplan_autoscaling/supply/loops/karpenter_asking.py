@@ -14,11 +14,11 @@ from stowplan_autoscaling.supply.karpenter.pods import is_provisionable
 from stowplan_autoscaling.supply.karpenter.taints import DISRUPTED
 
 if TYPE_CHECKING:
+    from stowplan_autoscaling.base.kernel import Kernel, Timer
     from stowplan_autoscaling.cluster.api_server import ApiServer
     from stowplan_autoscaling.cluster.informers import Informers
     from stowplan_autoscaling.cluster.objects.nodes import Node
     from stowplan_autoscaling.cluster.pods import ClusterPod
-    from stowplan_autoscaling.kernel import Kernel, Timer
     from stowplan_autoscaling.supply.karpenter.options import Options
 
 

@@ -22,10 +22,10 @@ from stowplan_autoscaling.supply.karpenter.taints import is_ephemeral
 from stowplan_autoscaling.supply.pools import provider_id
 
 if TYPE_CHECKING:
+    from stowplan_autoscaling.base.kernel import Kernel
     from stowplan_autoscaling.cluster.api_server import ApiServer
     from stowplan_autoscaling.cluster.objects.nodes import Node
     from stowplan_autoscaling.cluster.pods import ClusterPod
-    from stowplan_autoscaling.kernel import Kernel
     from stowplan_autoscaling.supply.karpenter.cluster_state import ClusterState
     from stowplan_autoscaling.supply.karpenter.node_pools import NodePool
     from stowplan_autoscaling.supply.machines import Machine

@@ -6,8 +6,8 @@ from collections import Counter
 from collections.abc import Iterable, Mapping, Sequence
 from typing import TYPE_CHECKING, Final
 
-from stowplan_autoscaling.kernel import MINUTE
-from stowplan_autoscaling.spec.node_pools import duration_of
+from stowplan_autoscaling.base.kernel import MINUTE
+from stowplan_autoscaling.inputs.spec.node_pools import duration_of
 from stowplan_autoscaling.supply.karpenter.amounts import nano_amounts
 from stowplan_autoscaling.supply.karpenter.instance_types import InstanceType, Offering, TypeTable
 from stowplan_autoscaling.supply.karpenter.labels import (
@@ -28,7 +28,7 @@ from stowplan_autoscaling.supply.pools import POOL_LABEL, RESERVED, MachineType,
 from stowplan_scheduler.selectors import DOES_NOT_EXIST
 
 if TYPE_CHECKING:
-    from stowplan_autoscaling.spec.supply import KarpenterSpec
+    from stowplan_autoscaling.inputs.spec.supply import KarpenterSpec
     from stowplan_autoscaling.supply.karpenter.releases import CoreRules
     from stowplan_autoscaling.supply.machines import Machine
     from stowplan_scheduler.objects import Pod

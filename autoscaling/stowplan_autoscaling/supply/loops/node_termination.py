@@ -13,10 +13,10 @@ from __future__ import annotations
 from collections.abc import Callable, Mapping
 from typing import TYPE_CHECKING, Final
 
+from stowplan_autoscaling.base.kernel import MILLISECOND, MINUTE, SECOND
 from stowplan_autoscaling.cluster.errors import ApiError, ConflictError, NotFoundError
 from stowplan_autoscaling.cluster.eviction import evict
 from stowplan_autoscaling.cluster.storage.kinds import ATTACHMENT, CLAIM
-from stowplan_autoscaling.kernel import MILLISECOND, MINUTE, SECOND
 from stowplan_autoscaling.supply.karpenter.pods import is_daemon, is_mirror
 from stowplan_autoscaling.supply.karpenter.taints import DISRUPTED
 from stowplan_scheduler.objects import claim_keys
@@ -25,9 +25,9 @@ from stowplan_scheduler.tolerations import is_tolerated
 from .node_taints import add_taint
 
 if TYPE_CHECKING:
+    from stowplan_autoscaling.base.kernel import Kernel
     from stowplan_autoscaling.cluster.api_server import ApiServer
     from stowplan_autoscaling.cluster.pods import ClusterPod
-    from stowplan_autoscaling.kernel import Kernel
 
 POLL: Final = SECOND
 MIN_DRAIN_TIME: Final = 5 * SECOND

@@ -24,7 +24,7 @@ from stowplan_autoscaling.supply.karpenter.labels import NODE_POOL, NODE_POOL_HA
 from .karpenter_setup import node_pool_of
 
 if TYPE_CHECKING:
-    from stowplan_autoscaling.kernel import Kernel
+    from stowplan_autoscaling.base.kernel import Kernel
     from stowplan_autoscaling.supply.karpenter.disruption.controller import DisruptionController
     from stowplan_autoscaling.supply.karpenter.disruption.simulation import Scene
     from stowplan_autoscaling.supply.karpenter.node_claims import NodeClaim

@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Callable, Sequence
 from typing import Final
 
-from stowplan_autoscaling.spec.node_pools import NEVER, Autoscaling, Disruption
+from stowplan_autoscaling.inputs.spec.node_pools import NEVER, Autoscaling, Disruption
 from stowplan_autoscaling.supply.cluster_autoscaler.decisions import LoopResult
 from stowplan_autoscaling.supply.cluster_autoscaler.observation import ObservedNode
 from stowplan_autoscaling.supply.cluster_autoscaler.options import GroupOptions

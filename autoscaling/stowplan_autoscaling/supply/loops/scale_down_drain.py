@@ -13,9 +13,9 @@ from __future__ import annotations
 from collections.abc import Callable
 from typing import TYPE_CHECKING, Final
 
+from stowplan_autoscaling.base.kernel import SECOND
 from stowplan_autoscaling.cluster.errors import ApiError, NotFoundError
 from stowplan_autoscaling.cluster.eviction import evict
-from stowplan_autoscaling.kernel import SECOND
 from stowplan_autoscaling.supply.cluster_autoscaler.decisions import (
     EVICTION_HEADROOM,
     EVICTION_RETRY,
@@ -24,9 +24,9 @@ from stowplan_autoscaling.supply.cluster_autoscaler.decisions import (
 )
 
 if TYPE_CHECKING:
+    from stowplan_autoscaling.base.kernel import Kernel
     from stowplan_autoscaling.cluster.api_server import ApiServer
     from stowplan_autoscaling.cluster.pods import ClusterPod
-    from stowplan_autoscaling.kernel import Kernel
 
 _DEFAULT_GRACE: Final = 30
 

@@ -6,7 +6,7 @@ from collections import Counter
 from collections.abc import Iterable, Mapping
 from typing import Final, NamedTuple
 
-from stowplan_autoscaling.prices.rates import family_of_type
+from stowplan_autoscaling.inputs.prices.rates import family_of_type
 from stowplan_autoscaling.supply.pools import (
     ARCH_LABEL,
     INSTANCE_TYPE_LABEL,

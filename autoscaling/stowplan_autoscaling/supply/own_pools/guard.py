@@ -8,7 +8,7 @@ from typing import Final
 
 import msgspec
 
-from stowplan_autoscaling.kernel import MINUTE
+from stowplan_autoscaling.base.kernel import MINUTE
 from stowplan_autoscaling.supply.cluster_autoscaler.observation import ObservedNode
 from stowplan_autoscaling.supply.cluster_autoscaler.options import HOUR
 from stowplan_scheduler.framework.pod_info import PodInfo

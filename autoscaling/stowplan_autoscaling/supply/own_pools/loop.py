@@ -9,7 +9,7 @@ from typing import TYPE_CHECKING
 
 import msgspec
 
-from stowplan_autoscaling.spec.cluster import Taint
+from stowplan_autoscaling.inputs.spec.cluster import Taint
 from stowplan_autoscaling.supply.cluster_autoscaler.decisions import Decision, DeleteNode, IncreaseSize
 from stowplan_autoscaling.supply.cluster_autoscaler.expanders import ExpanderContext
 from stowplan_autoscaling.supply.cluster_autoscaler.node_groups import NodeGroup

@@ -6,7 +6,7 @@ from collections import Counter
 from collections.abc import Sequence
 from dataclasses import replace
 
-from stowplan_autoscaling.spec.node_pools import Autoscaling
+from stowplan_autoscaling.inputs.spec.node_pools import Autoscaling
 from stowplan_autoscaling.supply.cluster_autoscaler.node_groups import GroupTable, NodeGroup
 from stowplan_autoscaling.supply.cluster_autoscaler.observation import ObservedNode
 from stowplan_autoscaling.supply.cluster_autoscaler.options import AutoscalingOptions

@@ -17,8 +17,8 @@ from typing import Any
 
 import click
 
-from stowplan_autoscaling.extenders import ANY_URL, ExtenderFunction, ExtenderRequest, function_for
-from stowplan_autoscaling.text.one_line import one_line
+from stowplan_autoscaling.base.text.one_line import one_line
+from stowplan_autoscaling.cluster.extenders import ANY_URL, ExtenderFunction, ExtenderRequest, function_for
 from stowplan_operator.cli.application import BadInput
 from stowplan_operator.net import UrlRules
 from stowplan_operator.net.extenders import ExtenderClient

@@ -7,7 +7,7 @@ from typing import Final
 
 import click
 
-from stowplan_autoscaling.spec.gate_conditions import OF_COMPARISONS, CostLimit
+from stowplan_autoscaling.inputs.spec.gate_conditions import OF_COMPARISONS, CostLimit
 
 from .full_help import wants_full_help
 from .live import Command

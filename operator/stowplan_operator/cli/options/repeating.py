@@ -7,7 +7,7 @@ from typing import Any, Final
 
 import click
 
-from stowplan_autoscaling.spec.values import format_duration
+from stowplan_autoscaling.inputs.spec.values import format_duration
 from stowplan_scheduler.timestamps import format_time
 
 from .types import given_options

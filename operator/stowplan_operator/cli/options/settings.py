@@ -10,7 +10,7 @@ from typing import Any, Final
 
 import click
 
-from stowplan_autoscaling.text.one_line import one_line
+from stowplan_autoscaling.base.text.one_line import one_line
 from stowplan_operator.cli.application import BadInput
 
 from .groups import GroupedCommand
@@ -108,9 +108,9 @@ def _expanded(path: str) -> Path:
 
 def _read(path: Path) -> dict[str, Settings]:
     """Return the settings of all contexts. Raises BadInput."""
+    from stowplan_autoscaling.cosim.loading.manifests import Files
     from stowplan_autoscaling.inputs.errors import InputError
     from stowplan_autoscaling.inputs.formats.yaml_reader import read_yaml
-    from stowplan_autoscaling.loading.manifests import Files
 
     try:
         documents = [document.value for document in read_yaml(Files("").read(str(path))[0], str(path))]

@@ -124,14 +124,14 @@ def _check(flags: dict[str, Any], image: str) -> None:
     if flags["prometheus"] and not flags["live"]:
         raise _bad("prometheus", "needs --simulation-live")
     for url in flags["prometheus"]:
-        from stowplan_operator.prometheus import Credentials, SettingsError, direct_endpoint
+        from stowplan_operator.sources.prometheus import Credentials, SettingsError, direct_endpoint
 
         try:
             direct_endpoint(url, Credentials())
         except SettingsError as error:
             raise _bad("prometheus", str(error)) from None
     for address in flags["dask"]:
-        from stowplan_autoscaling.runs.executors.dask import DaskExecutor
+        from stowplan_autoscaling.questions.runs.executors.dask import DaskExecutor
 
         try:
             DaskExecutor(address)

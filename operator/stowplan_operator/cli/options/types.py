@@ -65,7 +65,7 @@ max_input_option = click.option(
 
 def duration(ctx: click.Context, param: click.Parameter, value: str | None) -> int | None:
     """Callback of an option: nanoseconds, more than none, of a duration such as 90m or 24h."""
-    from stowplan_autoscaling.spec.values import parse_duration
+    from stowplan_autoscaling.inputs.spec.values import parse_duration
 
     if value is None:
         return None
@@ -87,7 +87,7 @@ def folder(ctx: click.Context, param: click.Parameter, value: str | None) -> str
 
 def check_parquet() -> None:
     """For --parquet, before anything runs."""
-    from stowplan_autoscaling.results.parquet import is_available
+    from stowplan_autoscaling.cosim.results.parquet import is_available
 
     if not is_available():
         raise BadInput("--parquet: needs pyarrow, which is not installed; CSV files are written without it")

@@ -10,7 +10,7 @@ from typing import IO, TYPE_CHECKING, Final, TypeGuard
 
 from rich.text import Text
 
-from stowplan_autoscaling.text.blocks import (
+from stowplan_autoscaling.base.text.blocks import (
     AS_BLOCKS,
     Answer,
     Block,
@@ -23,8 +23,8 @@ from stowplan_autoscaling.text.blocks import (
     Table,
     size_of,
 )
-from stowplan_autoscaling.text.kubectl import UNKNOWN_CONTEXT, with_context
-from stowplan_autoscaling.text.one_line import one_line, shortened, shortened_apart
+from stowplan_autoscaling.base.text.kubectl import UNKNOWN_CONTEXT, with_context
+from stowplan_autoscaling.base.text.one_line import one_line, shortened, shortened_apart
 
 from .console import console_of
 

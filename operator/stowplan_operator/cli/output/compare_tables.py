@@ -6,12 +6,12 @@ from collections.abc import Sequence
 from dataclasses import replace
 from typing import IO, Final
 
-from stowplan_autoscaling.answer.change_answer import answer_of
-from stowplan_autoscaling.answer.details import goal_blocks, metric_blocks, setting_blocks
-from stowplan_autoscaling.answer.repeating import Asked
-from stowplan_autoscaling.judge.amounts import amount
-from stowplan_autoscaling.runs.storage.comparison import ComparisonReport
-from stowplan_autoscaling.text.blocks import Block, Cell, Column, Listing, Table
+from stowplan_autoscaling.base.text.blocks import Block, Cell, Column, Listing, Table
+from stowplan_autoscaling.questions.answer.change_answer import answer_of
+from stowplan_autoscaling.questions.answer.details import goal_blocks, metric_blocks, setting_blocks
+from stowplan_autoscaling.questions.answer.repeating import Asked
+from stowplan_autoscaling.questions.judge.amounts import amount
+from stowplan_autoscaling.questions.runs.storage.comparison import ComparisonReport
 from stowplan_operator.cli.printed_commands import PrintedCommands
 
 from .answer import print_answer

@@ -9,7 +9,7 @@ import click
 if TYPE_CHECKING:
     import msgspec
 
-    from stowplan_autoscaling.results.report import ReportPart
+    from stowplan_autoscaling.cosim.results.report import ReportPart
 
 
 def print_document(report: ReportPart, output: str) -> None:
@@ -17,7 +17,7 @@ def print_document(report: ReportPart, output: str) -> None:
     if output == "yaml":
         print_yaml(report)
         return
-    from stowplan_autoscaling.results.report import report_bytes
+    from stowplan_autoscaling.cosim.results.report import report_bytes
 
     click.echo(report_bytes(report), nl=False)
 

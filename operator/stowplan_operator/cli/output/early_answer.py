@@ -6,7 +6,7 @@ from math import ceil
 from typing import TYPE_CHECKING, Final
 
 if TYPE_CHECKING:
-    from stowplan_autoscaling.runs.storage.comparison import ComparisonReport
+    from stowplan_autoscaling.questions.runs.storage.comparison import ComparisonReport
 
 _SLOW_MACHINE: Final = 3
 """A slow or busy machine needs this multiple of the time of a fast one."""

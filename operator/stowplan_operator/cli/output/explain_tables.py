@@ -6,9 +6,9 @@ import re
 from collections.abc import Sequence
 from typing import Final
 
-from stowplan_autoscaling.placement.report import ExplanationReport, NodeVerdictReport, RejectionReport
-from stowplan_autoscaling.text.blocks import Block, Cell, Column, Listing, Paragraph, Table
-from stowplan_autoscaling.text.clauses import sentence
+from stowplan_autoscaling.base.text.blocks import Block, Cell, Column, Listing, Paragraph, Table
+from stowplan_autoscaling.base.text.clauses import sentence
+from stowplan_autoscaling.questions.place.report import ExplanationReport, NodeVerdictReport, RejectionReport
 
 MOST_NODES: Final = 40
 """Nodes listed with their scores; the rest is counted. JSON and YAML hold them all."""

@@ -5,9 +5,9 @@ from __future__ import annotations
 from collections.abc import Callable, Iterator, Sequence
 from typing import IO, Final
 
-from stowplan_autoscaling.placement.highlights import highlights
-from stowplan_autoscaling.placement.report import Amount, ConfigurationReport, LargestPod, Report, ResourceReport
-from stowplan_autoscaling.text.blocks import Answer, Block, Cell, Column, Listing, Table
+from stowplan_autoscaling.base.text.blocks import Answer, Block, Cell, Column, Listing, Table
+from stowplan_autoscaling.questions.place.highlights import highlights
+from stowplan_autoscaling.questions.place.report import Amount, ConfigurationReport, LargestPod, Report, ResourceReport
 
 from .answer import print_answer
 from .explain_tables import explanation_blocks

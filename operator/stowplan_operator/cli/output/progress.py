@@ -12,14 +12,14 @@ from typing import TYPE_CHECKING, Final
 
 import click
 
-from stowplan_autoscaling.runs.executors.forking import HarmlessThread
-from stowplan_autoscaling.text.durations import seconds
-from stowplan_autoscaling.text.one_line import one_line
+from stowplan_autoscaling.base.text.durations import seconds
+from stowplan_autoscaling.base.text.one_line import one_line
+from stowplan_autoscaling.questions.runs.executors.forking import HarmlessThread
 
 if TYPE_CHECKING:
     from rich.progress import Progress
 
-    from stowplan_autoscaling.runs.executors.cell import Cell
+    from stowplan_autoscaling.questions.runs.executors.cell import Cell
 
 Report = Callable[[str, int, int], None]
 """Told what is being done, how much of it is done and how much there is in all (0: not known)."""

@@ -10,8 +10,8 @@ from prometheus_client import CollectorRegistry, Histogram
 from prometheus_client.core import CounterMetricFamily, GaugeMetricFamily, Metric
 from prometheus_client.registry import Collector
 
-from stowplan_operator.pools import report as words
-from stowplan_operator.pools.report import Figures, PoolEvent, PoolReport
+from stowplan_operator.handlers.node_pools.engine import report as words
+from stowplan_operator.handlers.node_pools.engine.report import Figures, PoolEvent, PoolReport
 
 _GAUGES: Final[tuple[tuple[str, str, str, Callable[[Figures], Mapping[str, float]]], ...]] = (
     (

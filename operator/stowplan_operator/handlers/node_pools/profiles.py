@@ -5,10 +5,10 @@ from __future__ import annotations
 from collections.abc import Iterable, Sequence
 
 from stowplan_autoscaling.supply.own_pools.profiles import NOT_BINDING
+from stowplan_operator.handlers.node_pools.engine.workers import LiveProfiles
 from stowplan_operator.handlers.observed import WorkerReport
 from stowplan_operator.handlers.profiles.choosing import CONFLICT, Verdict
 from stowplan_operator.handlers.profiles.unserved import why_unserved
-from stowplan_operator.pools.workers import LiveProfiles
 from stowplan_operator.worker.settings import Mode
 
 

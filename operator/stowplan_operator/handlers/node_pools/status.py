@@ -6,9 +6,9 @@ from typing import Any
 
 from stowplan_operator.handlers.conditions import Condition, condition, conditions_of, written
 from stowplan_operator.handlers.names import ACCEPTED, DEGRADED, PAUSED, READY
+from stowplan_operator.handlers.node_pools.engine import report as words
+from stowplan_operator.handlers.node_pools.engine.report import Figures, PoolReport
 from stowplan_operator.handlers.observed import Observed
-from stowplan_operator.pools import report as words
-from stowplan_operator.pools.report import Figures, PoolReport
 from stowplan_operator.resources.node_pool import KWOK, LISTED_NODES, RECOMMEND
 
 

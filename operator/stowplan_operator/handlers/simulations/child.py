@@ -19,9 +19,9 @@ from typing import Final
 
 import msgspec
 
+from stowplan_autoscaling.cosim.results.locking import locked
 from stowplan_autoscaling.inputs.errors import InputError
-from stowplan_autoscaling.results.locking import locked
-from stowplan_operator.simulations.messages import (
+from stowplan_operator.handlers.simulations.runner.messages import (
     EXECUTOR_UNAVAILABLE,
     LIMIT_EXCEEDED,
     MAX_DISK_BYTES,
@@ -37,7 +37,7 @@ from stowplan_operator.simulations.messages import (
 
 log = logging.getLogger("stowplan.operator.simulations")
 
-MODULE: Final = "stowplan_operator.simulations"
+MODULE: Final = "stowplan_operator.handlers.simulations.runner"
 ONE_THREAD: Final = {"OPENBLAS_NUM_THREADS": "1", "OMP_NUM_THREADS": "1"}
 """numpy's BLAS library reserves memory for each thread, which would count against the limit."""
 

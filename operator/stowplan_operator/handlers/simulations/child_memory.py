@@ -10,8 +10,8 @@ from collections.abc import AsyncIterator
 from contextlib import asynccontextmanager
 from typing import Final
 
-from stowplan_autoscaling.free_memory import free_in_cgroups
-from stowplan_operator.simulations.messages import LIMIT_EXCEEDED, RunError
+from stowplan_autoscaling.base.free_memory import free_in_cgroups
+from stowplan_operator.handlers.simulations.runner.messages import LIMIT_EXCEEDED, RunError
 
 from .settings import MIN_MEMORY
 

@@ -15,8 +15,8 @@ from stowplan_operator.handlers.names import PROFILE
 from stowplan_operator.handlers.observed import Observed, integer, mapping, text
 from stowplan_operator.handlers.profiles.accepted import Accepted, mode_of
 from stowplan_operator.handlers.profiles.choosing import Compiler, Hold, ProblemError
+from stowplan_operator.handlers.simulations.runner.messages import COMPLETED, PASSED, Trial
 from stowplan_operator.resources.scheduler_profile import MAX_BACKTEST_ERROR
-from stowplan_operator.simulations.messages import COMPLETED, PASSED, Trial
 from stowplan_operator.worker.settings import Mode
 
 from .runs import QUEUED, RUNNING, Known, Progress, Result, progress_of, run_key, version_of

@@ -7,8 +7,8 @@ from collections.abc import Mapping
 from typing import Any
 
 from stowplan_operator.handlers.observed import entries, integer, mapping, text
+from stowplan_operator.handlers.simulations.runner.messages import COMPLETED, FAILED
 from stowplan_operator.resources.run_status import APPLIED, OUTCOMES, PARTLY_APPLIED
-from stowplan_operator.simulations.messages import COMPLETED, FAILED
 
 from .runs import Result
 

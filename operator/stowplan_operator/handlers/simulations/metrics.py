@@ -13,8 +13,8 @@ from prometheus_client.registry import Collector
 from stowplan_operator.handlers.names import PROFILE, SIMULATION
 from stowplan_operator.handlers.objects import Objects
 from stowplan_operator.handlers.observed import entries, integer, mapping, text
+from stowplan_operator.handlers.simulations.runner.messages import COMPLETED, FAILED, PASSED, REASONS, ReviewSeries
 from stowplan_operator.resources.run_status import APPLIED, OUTCOMES
-from stowplan_operator.simulations.messages import COMPLETED, FAILED, PASSED, REASONS, ReviewSeries
 from stowplan_scheduler.timestamps import NANOSECONDS
 
 from .gate import WAITING

@@ -16,7 +16,7 @@ from stowplan_operator.api.call import Call
 from stowplan_operator.api.client import ApiClient
 from stowplan_operator.handlers.listing import CONFIG_MAPS
 from stowplan_operator.handlers.names import OPERATOR_MANAGER
-from stowplan_operator.simulations.messages import price_key
+from stowplan_operator.handlers.simulations.runner.messages import price_key
 from stowplan_scheduler.timestamps import NANOSECONDS, parse_time
 
 from .prediction import Watch
@@ -78,7 +78,7 @@ class Observer:
 
     async def sample(self, watch: Watch) -> dict[str, float]:
         """Sample the cluster. The cost needs a price for every node, and the pending time needs a new pod."""
-        from stowplan_autoscaling.loading.pools.members import offering_of
+        from stowplan_autoscaling.cosim.loading.pools.members import offering_of
 
         prices = await self._prices(watch.uid)
         offerings = [offering_of(node.metadata.labels) async for node in self._list("nodes")]

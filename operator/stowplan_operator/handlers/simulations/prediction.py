@@ -11,7 +11,7 @@ from typing import Any, Final
 
 from stowplan_operator.handlers.observed import integer, mapping
 from stowplan_operator.handlers.profiles.choosing import Verdict
-from stowplan_operator.simulations.messages import PASSED
+from stowplan_operator.handlers.simulations.runner.messages import PASSED
 from stowplan_operator.worker.settings import Mode
 from stowplan_scheduler.timestamps import NANOSECONDS
 

@@ -11,7 +11,7 @@ from typing import Final
 from prometheus_client.core import GaugeMetricFamily
 
 from stowplan_operator.handlers.observed import Observed, integer, mapping
-from stowplan_operator.simulations.messages import ReviewSeries
+from stowplan_operator.handlers.simulations.runner.messages import ReviewSeries
 
 from .runs import numbers_of
 

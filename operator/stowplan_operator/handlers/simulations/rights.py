@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from typing import Final
 
-from stowplan_autoscaling.loading.schema.kinds import LISTED_KINDS
+from stowplan_autoscaling.cosim.loading.schema.kinds import LISTED_KINDS
 from stowplan_operator.api.rights import Right, Scope
 
 SIMULATION_TTL: Final = (Right(scope=Scope.CLUSTER, group="stowplan.io", resource="simulations", verb="delete"),)

@@ -6,12 +6,12 @@ from collections.abc import Mapping
 from dataclasses import dataclass, field
 from typing import Any, Final
 
-from stowplan_autoscaling.cluster.controllers.cron_job.errors import ScheduleError
-from stowplan_autoscaling.cluster.controllers.cron_job.schedule import parse_schedule
-from stowplan_autoscaling.text.one_line import one_line
+from stowplan_autoscaling.base.text.one_line import one_line
+from stowplan_autoscaling.inputs.cron.errors import ScheduleError
+from stowplan_autoscaling.inputs.cron.schedule import parse_schedule
 from stowplan_operator.handlers.observed import Observed, integer, mapping, text
+from stowplan_operator.handlers.simulations.runner.messages import COMPLETED, TRANSIENT, Outcome, RunError, Trial
 from stowplan_operator.resources.run_status import MAX_WARNINGS
-from stowplan_operator.simulations.messages import COMPLETED, TRANSIENT, Outcome, RunError, Trial
 from stowplan_scheduler import __version__
 from stowplan_scheduler.timestamps import NANOSECONDS, TimestampError, format_time, parse_time
 

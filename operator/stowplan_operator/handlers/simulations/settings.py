@@ -9,9 +9,9 @@ from typing import Any, Final
 
 from pydantic import ValidationError
 
-from stowplan_autoscaling.spec.errors import field_error
-from stowplan_autoscaling.spec.run import LiveSpec, RunSpec
-from stowplan_operator.simulations.messages import (
+from stowplan_autoscaling.inputs.spec.errors import field_error
+from stowplan_autoscaling.inputs.spec.run import LiveSpec, RunSpec
+from stowplan_operator.handlers.simulations.runner.messages import (
     INVALID,
     LIMIT_EXCEEDED,
     MAX_DISK_BYTES,

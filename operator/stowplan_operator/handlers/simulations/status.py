@@ -6,13 +6,12 @@ from dataclasses import replace
 from textwrap import shorten
 from typing import Any, Final
 
-from stowplan_autoscaling.spec.errors import fields_of
+from stowplan_autoscaling.inputs.spec.errors import fields_of
 from stowplan_operator.handlers.conditions import Condition, condition, conditions_of, written
 from stowplan_operator.handlers.model_status import ModelVerdict
 from stowplan_operator.handlers.names import ACCEPTED, FINISHED, HARMLESS, READY, SIMULATION, SUCCEEDED
 from stowplan_operator.handlers.observed import Observed, entries, integer, mapping, text
-from stowplan_operator.resources.run_status import APPLIED, OUTCOMES, RunResult, Summary
-from stowplan_operator.simulations.messages import (
+from stowplan_operator.handlers.simulations.runner.messages import (
     COMPLETED,
     COST_INCREASE,
     INVALID,
@@ -20,6 +19,7 @@ from stowplan_operator.simulations.messages import (
     TRANSIENT,
     RunError,
 )
+from stowplan_operator.resources.run_status import APPLIED, OUTCOMES, RunResult, Summary
 from stowplan_scheduler.timestamps import NANOSECONDS
 
 from .advice import advice_outcome

@@ -11,17 +11,17 @@ from copy import deepcopy
 from itertools import chain
 from typing import Any, Final
 
-from stowplan_autoscaling.edits.edit import Identity
-from stowplan_autoscaling.edits.merge_keys import MERGE_KEYS, is_custom, merge_keys
-from stowplan_autoscaling.fitting.snapshot import Object, dig
+from stowplan_autoscaling.cosim.edits.edit import Identity
+from stowplan_autoscaling.cosim.loading.owners import put, template_in
+from stowplan_autoscaling.cosim.loading.schema.kinds import Role, kind_of
 from stowplan_autoscaling.inputs.config_maps import NAMES
 from stowplan_autoscaling.inputs.leaves import by_name
 from stowplan_autoscaling.inputs.list_items import earlier_places
 from stowplan_autoscaling.inputs.replica_bounds import SCALER_GROUPS
 from stowplan_autoscaling.inputs.shapes import WITHHELD
-from stowplan_autoscaling.loading.owners import put, template_in
-from stowplan_autoscaling.loading.schema.kinds import Role, kind_of
-from stowplan_autoscaling.spec.errors import some_of
+from stowplan_autoscaling.inputs.spec.errors import some_of
+from stowplan_autoscaling.questions.fitting.snapshot import Object, dig
+from stowplan_autoscaling.questions.patches.merge_keys import MERGE_KEYS, is_custom, merge_keys
 
 from .manifest_files import Files
 from .mistakes import is_patch
@@ -35,7 +35,7 @@ _SHARED_MAPS: Final = frozenset({"labels", "annotations", WITHHELD})
 
 def rebased(files: Files, base: Iterable[Object], cluster: Iterable[Object], warnings: list[str]) -> Files:
     """Apply each object's change to the cluster's copy of it. All inputs but the base are redacted."""
-    from stowplan_operator.snapshot.redaction import redact
+    from stowplan_operator.sources.snapshot.redaction import redact
 
     live = {Identity.of(each): each for each in cluster}
     before = {Identity.of(each): each for each in base}

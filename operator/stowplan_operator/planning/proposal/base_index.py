@@ -9,16 +9,16 @@ from copy import deepcopy
 from functools import cached_property
 from typing import TYPE_CHECKING, Final
 
-from stowplan_autoscaling.edits.edit import written_key
-from stowplan_autoscaling.fitting.snapshot import Object, dig, key_of
+from stowplan_autoscaling.cosim.edits.edit import written_key
+from stowplan_autoscaling.cosim.loading.manifests import Files, Manifests
+from stowplan_autoscaling.cosim.loading.owners import at, controller_in, template_in
+from stowplan_autoscaling.cosim.loading.typed import check_manifest
 from stowplan_autoscaling.inputs.errors import FieldError, InputError
 from stowplan_autoscaling.inputs.hooks import is_idle_hook
 from stowplan_autoscaling.inputs.keys import Key
 from stowplan_autoscaling.inputs.leaves import changed_leaves
 from stowplan_autoscaling.inputs.replica_bounds import SCALER_GROUPS
-from stowplan_autoscaling.loading.manifests import Files, Manifests
-from stowplan_autoscaling.loading.owners import at, controller_in, template_in
-from stowplan_autoscaling.loading.typed import check_manifest
+from stowplan_autoscaling.questions.fitting.snapshot import Object, dig, key_of
 
 from .base import is_read
 from .ignored_replicas import applications_in, ignores_replicas
@@ -26,7 +26,7 @@ from .listed_files import edits_other_files
 from .sizes import REPLICAS, amounts_of
 
 if TYPE_CHECKING:
-    from stowplan_autoscaling.diff.manifests import Entry
+    from stowplan_autoscaling.questions.diff.manifests import Entry
     from stowplan_operator.planning.recorded_use import RecordedUse
 
 CLASSES: Final = frozenset({"PriorityClass", "RuntimeClass", "StorageClass", "DeviceClass"})

@@ -6,19 +6,19 @@ from collections.abc import Callable, Collection, Iterator, Sequence
 from dataclasses import replace
 from typing import TYPE_CHECKING, Final
 
-from stowplan_autoscaling.fitting.snapshot import Object
-from stowplan_autoscaling.loading.extenders import NOT_CALLED
-from stowplan_autoscaling.loading.owners import template_in
-from stowplan_autoscaling.loading.preparing.extender_pods import is_sent_to_extender
-from stowplan_autoscaling.loading.schedulers.assigning import scheduler_name
-from stowplan_autoscaling.loading.schedulers.running import RunningSchedulers, managed_resources
-from stowplan_autoscaling.spec.gaps import new_gap
-from stowplan_autoscaling.text.terms import Term
+from stowplan_autoscaling.base.text.terms import Term
+from stowplan_autoscaling.cosim.loading.extenders import NOT_CALLED
+from stowplan_autoscaling.cosim.loading.owners import template_in
+from stowplan_autoscaling.cosim.loading.preparing.extender_pods import is_sent_to_extender
+from stowplan_autoscaling.cosim.loading.schedulers.assigning import scheduler_name
+from stowplan_autoscaling.cosim.loading.schedulers.running import RunningSchedulers, managed_resources
+from stowplan_autoscaling.inputs.spec.gaps import new_gap
+from stowplan_autoscaling.questions.fitting.snapshot import Object
 
 from .scheduler_documents import SchedulerDocument
 
 if TYPE_CHECKING:
-    from stowplan_autoscaling.fitting import Change
+    from stowplan_autoscaling.questions.fitting import Change
 
 _TRY_IT: Final = "try it on a test cluster"
 

@@ -5,13 +5,13 @@ from __future__ import annotations
 from collections.abc import Mapping, Sequence
 from typing import Any
 
-from stowplan_autoscaling.edits.edit import Identity
-from stowplan_autoscaling.fitting.snapshot import Object
+from stowplan_autoscaling.cosim.edits.edit import Identity
+from stowplan_autoscaling.cosim.loading.admission.applying import CONTAINERS, amounts_of
+from stowplan_autoscaling.cosim.loading.owners import at, entries, template_in
+from stowplan_autoscaling.cosim.loading.workloads.managers import controller_of, original_name
 from stowplan_autoscaling.inputs.replica_bounds import SCALER_GROUPS
 from stowplan_autoscaling.inputs.shapes import WITHHELD
-from stowplan_autoscaling.loading.admission.applying import CONTAINERS, amounts_of
-from stowplan_autoscaling.loading.owners import at, entries, template_in
-from stowplan_autoscaling.loading.workloads.managers import controller_of, original_name
+from stowplan_autoscaling.questions.fitting.snapshot import Object
 
 from .base import three_way_merged
 from .manifest_files import Files

@@ -7,10 +7,10 @@ from collections.abc import Iterable, Sequence
 from fnmatch import fnmatchcase
 from typing import Final
 
-from stowplan_autoscaling.edits.edit import Identity
-from stowplan_autoscaling.fitting.snapshot import Object, dig
-from stowplan_autoscaling.loading.owners import at, entries
-from stowplan_autoscaling.loading.workloads.managers import APPLICATION, APPLICATION_SET, managers_of
+from stowplan_autoscaling.cosim.edits.edit import Identity
+from stowplan_autoscaling.cosim.loading.owners import at, entries
+from stowplan_autoscaling.cosim.loading.workloads.managers import APPLICATION, APPLICATION_SET, managers_of
+from stowplan_autoscaling.questions.fitting.snapshot import Object, dig
 
 _PARAMETER: Final = re.compile(r"\{\{[^{}]*\}\}")
 

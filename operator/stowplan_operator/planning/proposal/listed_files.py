@@ -7,10 +7,10 @@ from collections.abc import Iterable, Mapping
 from pathlib import Path
 from typing import Final
 
-from stowplan_autoscaling.edits.edit import Identity
-from stowplan_autoscaling.edits.repository.kustomizations import KUSTOMIZATIONS
-from stowplan_autoscaling.fitting.snapshot import Object
-from stowplan_autoscaling.loading.workloads.managers import APPLICATION, APPLICATION_SET, KUSTOMIZATION
+from stowplan_autoscaling.cosim.edits.edit import Identity
+from stowplan_autoscaling.cosim.loading.workloads.managers import APPLICATION, APPLICATION_SET, KUSTOMIZATION
+from stowplan_autoscaling.questions.fitting.snapshot import Object
+from stowplan_autoscaling.questions.patches.repository.kustomizations import KUSTOMIZATIONS
 
 from .manifest_files import Files
 

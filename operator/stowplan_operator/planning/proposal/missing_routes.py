@@ -8,18 +8,18 @@ from dataclasses import dataclass
 from typing import Final
 
 from stowplan_autoscaling.cluster.admission.routing import CRITICAL_CLASSES, OPT_OUT_LABEL, PROFILE_LABEL
-from stowplan_autoscaling.edits.component import Components, components_of, manifest_of
-from stowplan_autoscaling.edits.edit import Identity, Object, ObjectEdit, written_key
-from stowplan_autoscaling.fitting import Change
-from stowplan_autoscaling.fitting.cluster_version import cluster_version
-from stowplan_autoscaling.loading.owners import at, controller_in, put, template_in, with_template
-from stowplan_autoscaling.loading.schedulers.assigning import scheduler_name
-from stowplan_autoscaling.loading.schedulers.native_groups import is_left_unrouted
-from stowplan_autoscaling.loading.schedulers.routing import FIRST_POLICY_VERSION, Routing, asked_routes
-from stowplan_autoscaling.loading.schedulers.running import RunningSchedulers
-from stowplan_autoscaling.spec.errors import some_of
-from stowplan_autoscaling.spec.gaps import new_gap
-from stowplan_autoscaling.spec.recording import Gap
+from stowplan_autoscaling.cosim.edits.edit import Identity, Object, ObjectEdit, written_key
+from stowplan_autoscaling.cosim.loading.owners import at, controller_in, put, template_in, with_template
+from stowplan_autoscaling.cosim.loading.schedulers.assigning import scheduler_name
+from stowplan_autoscaling.cosim.loading.schedulers.native_groups import is_left_unrouted
+from stowplan_autoscaling.cosim.loading.schedulers.routing import FIRST_POLICY_VERSION, Routing, asked_routes
+from stowplan_autoscaling.cosim.loading.schedulers.running import RunningSchedulers
+from stowplan_autoscaling.inputs.spec.errors import some_of
+from stowplan_autoscaling.inputs.spec.gaps import new_gap
+from stowplan_autoscaling.inputs.spec.recording import Gap
+from stowplan_autoscaling.questions.fitting import Change
+from stowplan_autoscaling.questions.fitting.cluster_version import cluster_version
+from stowplan_autoscaling.questions.patches.component import Components, components_of, manifest_of
 from stowplan_scheduler.defaulting import DEFAULT_SCHEDULER_NAME
 from stowplan_scheduler.versions import KubernetesVersion
 

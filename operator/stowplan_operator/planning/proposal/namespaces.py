@@ -5,12 +5,12 @@ from __future__ import annotations
 from collections import defaultdict
 from collections.abc import Iterable, Sequence
 
-from stowplan_autoscaling.fitting.snapshot import Object, dig, key_of
+from stowplan_autoscaling.base.text.terms import Term
+from stowplan_autoscaling.cosim.loading.schema.kinds import Role, kind_of
 from stowplan_autoscaling.inputs.decode import KINDS
 from stowplan_autoscaling.inputs.errors import InputError
-from stowplan_autoscaling.loading.schema.kinds import Role, kind_of
-from stowplan_autoscaling.spec.errors import some_of
-from stowplan_autoscaling.text.terms import Term
+from stowplan_autoscaling.inputs.spec.errors import some_of
+from stowplan_autoscaling.questions.fitting.snapshot import Object, dig, key_of
 
 from .manifest_files import Files
 

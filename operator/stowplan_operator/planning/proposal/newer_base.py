@@ -13,17 +13,17 @@ from typing import TYPE_CHECKING, Final
 
 import msgspec
 
-from stowplan_autoscaling.edits.edit import ObjectEdit
-from stowplan_autoscaling.fitting.snapshot import Object, dig, key_of
+from stowplan_autoscaling.base.text.terms import Term
+from stowplan_autoscaling.cosim.edits.edit import ObjectEdit
+from stowplan_autoscaling.cosim.loading.changed_fields import changed_fields, is_lower
+from stowplan_autoscaling.cosim.loading.manifests import FROM_BASE, RECORDED_SPEC
+from stowplan_autoscaling.cosim.loading.owners import at, entries, put, template_in
+from stowplan_autoscaling.cosim.results.review import ObjectChange
 from stowplan_autoscaling.inputs.keys import Key
 from stowplan_autoscaling.inputs.leaves import changed_leaves
-from stowplan_autoscaling.loading.changed_fields import changed_fields, is_lower
-from stowplan_autoscaling.loading.manifests import FROM_BASE, RECORDED_SPEC
-from stowplan_autoscaling.loading.owners import at, entries, put, template_in
-from stowplan_autoscaling.results.review import ObjectChange
-from stowplan_autoscaling.spec.errors import some_of
-from stowplan_autoscaling.text.terms import Term
-from stowplan_operator.snapshot.redaction import redact
+from stowplan_autoscaling.inputs.spec.errors import some_of
+from stowplan_autoscaling.questions.fitting.snapshot import Object, dig, key_of
+from stowplan_operator.sources.snapshot.redaction import redact
 
 from .base_index import CLASSES, NODE_CLASSES, BaseIndex, base_key
 from .quota_growth import growth_of_others, with_growth
@@ -32,7 +32,7 @@ from .server_fields import with_server_fields
 from .sizes import CONTAINER_LISTS, REPLICAS, SIZE_PARTS, amounts_of, containers_in, in_milli, sizes_of
 
 if TYPE_CHECKING:
-    from stowplan_autoscaling.diff.manifests import Entry
+    from stowplan_autoscaling.questions.diff.manifests import Entry
     from stowplan_operator.planning.recorded_use import RecordedUse
 
 _POLICIES: Final = frozenset({"PodDisruptionBudget", "ResourceQuota", "LimitRange"})

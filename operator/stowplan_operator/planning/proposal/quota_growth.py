@@ -7,6 +7,7 @@ from typing import TYPE_CHECKING, Final, NamedTuple
 
 import msgspec
 
+from stowplan_autoscaling.base.text.terms import Term
 from stowplan_autoscaling.cluster.admission.amounts import Amounts, add, listed, masked, parse_amounts, raise_to, texts
 from stowplan_autoscaling.cluster.admission.limit_range import apply_defaults
 from stowplan_autoscaling.cluster.admission.pod_usage import PodUsages
@@ -20,17 +21,16 @@ from stowplan_autoscaling.cluster.objects.quota import (
     default_limit_range,
 )
 from stowplan_autoscaling.cluster.pods import ClusterPod
-from stowplan_autoscaling.fitting.snapshot import Object, key_of
+from stowplan_autoscaling.cosim.loading.admission.mutations import Mutation, mutations_of
+from stowplan_autoscaling.cosim.loading.admission.sidecars import new_sidecars
+from stowplan_autoscaling.cosim.loading.changed_fields import rolls_out
+from stowplan_autoscaling.cosim.loading.manifests import Manifest
+from stowplan_autoscaling.cosim.loading.owners import Owners, at, controller_in, entries, put, template_in
 from stowplan_autoscaling.inputs.decode import without_nulls
 from stowplan_autoscaling.inputs.keys import REPLICATED, Key
-from stowplan_autoscaling.loading.admission.mutations import Mutation, mutations_of
-from stowplan_autoscaling.loading.admission.sidecars import new_sidecars
-from stowplan_autoscaling.loading.changed_fields import rolls_out
-from stowplan_autoscaling.loading.manifests import Manifest
-from stowplan_autoscaling.loading.owners import Owners, at, controller_in, entries, put, template_in
-from stowplan_autoscaling.spec.errors import some_of
-from stowplan_autoscaling.spec.gaps import Notices
-from stowplan_autoscaling.text.terms import Term
+from stowplan_autoscaling.inputs.spec.errors import some_of
+from stowplan_autoscaling.inputs.spec.gaps import Notices
+from stowplan_autoscaling.questions.fitting.snapshot import Object, key_of
 from stowplan_scheduler.defaulting import default_pod
 from stowplan_scheduler.quantity import QuantityError
 

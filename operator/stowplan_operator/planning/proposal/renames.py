@@ -5,9 +5,9 @@ from __future__ import annotations
 from collections.abc import Sequence
 from typing import Any, Final
 
-from stowplan_autoscaling.edits.edit import Identity, ObjectEdit
-from stowplan_autoscaling.fitting.snapshot import Object, dig, key_of
-from stowplan_autoscaling.loading.owners import at, put, selects, template_in
+from stowplan_autoscaling.cosim.edits.edit import Identity, ObjectEdit
+from stowplan_autoscaling.cosim.loading.owners import at, put, selects, template_in
+from stowplan_autoscaling.questions.fitting.snapshot import Object, dig, key_of
 
 _TARGETS: Final = ("scaleTargetRef", "targetRef", "workloadRef")
 _LABELS: Final = ("labels", "matchLabels", "selector")

@@ -6,14 +6,14 @@ from collections import defaultdict
 from collections.abc import Iterable, Sequence
 from typing import Final
 
-from stowplan_autoscaling.diff.effects import not_simulated_gap
-from stowplan_autoscaling.diff.manifests import Diff, Entry
-from stowplan_autoscaling.diff.packaged import FILE
-from stowplan_autoscaling.edits.edit import ObjectEdit
-from stowplan_autoscaling.fitting.snapshot import Object
-from stowplan_autoscaling.judge.aggregation.reviewing import field_names
-from stowplan_autoscaling.loading.owners import controller_in
-from stowplan_autoscaling.spec.recording import Gap
+from stowplan_autoscaling.cosim.edits.edit import ObjectEdit
+from stowplan_autoscaling.cosim.loading.owners import controller_in
+from stowplan_autoscaling.inputs.spec.recording import Gap
+from stowplan_autoscaling.questions.diff.effects import not_simulated_gap
+from stowplan_autoscaling.questions.diff.manifests import Diff, Entry
+from stowplan_autoscaling.questions.diff.packaged import FILE
+from stowplan_autoscaling.questions.fitting.snapshot import Object
+from stowplan_autoscaling.questions.judge.aggregation.reviewing import field_names
 
 from .base import is_read
 

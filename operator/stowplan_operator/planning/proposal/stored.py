@@ -6,13 +6,13 @@ from collections.abc import Sequence
 
 import msgspec
 
-from stowplan_autoscaling.edits.edit import Identity, ObjectEdit
-from stowplan_autoscaling.fitting.snapshot import Object
+from stowplan_autoscaling.cosim.edits.edit import Identity, ObjectEdit
+from stowplan_autoscaling.cosim.loading.owners import at, put
+from stowplan_autoscaling.cosim.loading.schema.fields import RULES
+from stowplan_autoscaling.cosim.loading.workloads.heaps import HEAPS, heaps_of
+from stowplan_autoscaling.cosim.loading.workloads.sidecar_sizes import SIDECAR_SIZES, sidecar_sizes_of
 from stowplan_autoscaling.inputs.shapes import WITHHELD
-from stowplan_autoscaling.loading.owners import at, put
-from stowplan_autoscaling.loading.schema.fields import RULES
-from stowplan_autoscaling.loading.workloads.heaps import HEAPS, heaps_of
-from stowplan_autoscaling.loading.workloads.sidecar_sizes import SIDECAR_SIZES, sidecar_sizes_of
+from stowplan_autoscaling.questions.fitting.snapshot import Object
 
 from .base import three_way_merged
 from .manifest_files import Files

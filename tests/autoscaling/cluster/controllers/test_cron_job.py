@@ -8,12 +8,12 @@ import pytest
 from msgspec.structs import replace
 
 from autoscaling.cluster.controllers.lab import START, TEMPLATE, Lab
+from stowplan_autoscaling.base.kernel import MILLISECOND, MINUTE, SECOND
 from stowplan_autoscaling.cluster.controllers.cron_job import CronJobController
-from stowplan_autoscaling.cluster.controllers.cron_job.schedule import parse_schedule
 from stowplan_autoscaling.cluster.controllers.cron_job.slots import find_slot, next_delay
 from stowplan_autoscaling.cluster.controllers.job import JobController
 from stowplan_autoscaling.cluster.objects.batch import CronJob, CronJobSpec, CronJobStatus, JobSpec, JobTemplateSpec
-from stowplan_autoscaling.kernel import MILLISECOND, MINUTE, SECOND
+from stowplan_autoscaling.inputs.cron.schedule import parse_schedule
 from stowplan_scheduler.objects import ObjectMeta
 
 MINUTES = START // MINUTE

@@ -9,6 +9,7 @@ from hypothesis import strategies as st
 from msgspec.structs import replace
 
 from autoscaling.cluster.controllers.lab import Lab
+from stowplan_autoscaling.base.kernel import SECOND
 from stowplan_autoscaling.cluster.controllers.daemon_set import DaemonSetController
 from stowplan_autoscaling.cluster.controllers.daemon_set.backoff import FailureBackoff
 from stowplan_autoscaling.cluster.controllers.daemon_set.ledger import Ledger
@@ -21,7 +22,6 @@ from stowplan_autoscaling.cluster.objects.daemon_set import (
     RollingUpdateDaemonSet,
 )
 from stowplan_autoscaling.cluster.objects.nodes import Node
-from stowplan_autoscaling.kernel import SECOND
 from stowplan_scheduler.objects import (
     Container,
     LabelSelector,

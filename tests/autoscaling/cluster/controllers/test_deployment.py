@@ -12,13 +12,13 @@ from msgspec.structs import replace
 
 from autoscaling.cluster.apps_world import RECREATED, WEB, AppsWorld, replica_set, rolling, template
 from autoscaling.cluster.small_world import START
+from stowplan_autoscaling.base.kernel import MILLISECOND, SECOND
 from stowplan_autoscaling.cluster.controllers.deployment.arithmetic import DESIRED_REPLICAS, MAX_REPLICAS
 from stowplan_autoscaling.cluster.controllers.deployment.arithmetic import share as share_of
 from stowplan_autoscaling.cluster.controllers.deployment.revisions import REVISION, REVISION_HISTORY
 from stowplan_autoscaling.cluster.errors import ConflictError
 from stowplan_autoscaling.cluster.objects.apps import Deployment, ReplicaSet
 from stowplan_autoscaling.cluster.pods import FAILED, RUNNING
-from stowplan_autoscaling.kernel import MILLISECOND, SECOND
 from stowplan_scheduler.objects import PodStatus
 from stowplan_scheduler.objects.cluster import IntOrString
 from support.sweeps import sampled

@@ -14,10 +14,10 @@ from hypothesis import strategies as st
 from msgspec.structs import replace
 
 from autoscaling.cluster.apps_world import RECREATED, AppsWorld, forget_everything, replica_set, rolling
+from stowplan_autoscaling.base.kernel import MILLISECOND, SECOND
 from stowplan_autoscaling.cluster.controllers.deployment.arithmetic import DESIRED_REPLICAS, MAX_REPLICAS
 from stowplan_autoscaling.cluster.errors import ForbiddenError
 from stowplan_autoscaling.cluster.pods import FAILED
-from stowplan_autoscaling.kernel import MILLISECOND, SECOND
 from stowplan_scheduler.objects import PodStatus
 from support.sweeps import sampled
 

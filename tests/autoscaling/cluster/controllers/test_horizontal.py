@@ -13,7 +13,8 @@ from hypothesis import strategies as st
 from msgspec.structs import replace
 
 from autoscaling.cluster.small_world import START, make_pod
-from autoscaling.hpa.builders import cpu, hpa, queue
+from autoscaling.demand.hpa.builders import cpu, hpa, queue
+from stowplan_autoscaling.base.kernel import SECOND, Kernel
 from stowplan_autoscaling.cluster.api_server import ApiServer
 from stowplan_autoscaling.cluster.client import Client
 from stowplan_autoscaling.cluster.errors import ConflictError, ForbiddenError
@@ -23,19 +24,18 @@ from stowplan_autoscaling.cluster.objects.apps import Deployment, DeploymentSpec
 from stowplan_autoscaling.cluster.pods import FALSE, PENDING, RUNNING, TRUE, ClusterPod
 from stowplan_autoscaling.cluster.selector_index import SelectorIndex
 from stowplan_autoscaling.cluster.work_queue import TokenBucket
-from stowplan_autoscaling.hpa.loop import HorizontalPodAutoscalers
-from stowplan_autoscaling.hpa.metrics import MetricsError, PodMetric
-from stowplan_autoscaling.hpa.objects import (
+from stowplan_autoscaling.demand.hpa.loop import HorizontalPodAutoscalers
+from stowplan_autoscaling.demand.hpa.metrics import MetricsError, PodMetric
+from stowplan_autoscaling.demand.hpa.objects import (
     CrossVersionObjectReference,
     MetricSpec,
     MetricTarget,
     ResourceMetricSource,
     Scale,
 )
-from stowplan_autoscaling.hpa.stored import HorizontalPodAutoscaler
-from stowplan_autoscaling.hpa.sync import Outcome
-from stowplan_autoscaling.hpa.workload_columns import WorkloadColumns
-from stowplan_autoscaling.kernel import SECOND, Kernel
+from stowplan_autoscaling.demand.hpa.stored import HorizontalPodAutoscaler
+from stowplan_autoscaling.demand.hpa.sync import Outcome
+from stowplan_autoscaling.demand.hpa.workload_columns import WorkloadColumns
 from stowplan_scheduler.objects import LabelSelector, PodStatus
 from stowplan_scheduler.selectors import LabelQuery
 from support.sweeps import sampled

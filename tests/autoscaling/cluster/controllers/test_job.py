@@ -8,6 +8,7 @@ import pytest
 from msgspec.structs import replace
 
 from autoscaling.cluster.controllers.lab import START, TEMPLATE, Lab
+from stowplan_autoscaling.base.kernel import SECOND
 from stowplan_autoscaling.cluster.controllers.job import JobController, TtlAfterFinishedController
 from stowplan_autoscaling.cluster.errors import ForbiddenError
 from stowplan_autoscaling.cluster.objects.batch import (
@@ -17,7 +18,6 @@ from stowplan_autoscaling.cluster.objects.batch import (
     SuccessPolicy,
     SuccessRule,
 )
-from stowplan_autoscaling.kernel import SECOND
 
 
 def lab_with(**settings: float | bool) -> Lab:

@@ -5,12 +5,12 @@ from __future__ import annotations
 from hypothesis import given
 from hypothesis import strategies as st
 
+from stowplan_autoscaling.base.kernel import SECOND
 from stowplan_autoscaling.cluster.controllers.job import indexes
 from stowplan_autoscaling.cluster.controllers.job.backoff import BackoffRecord, remaining_delay
 from stowplan_autoscaling.cluster.controllers.job.removal import pods_to_remove
 from stowplan_autoscaling.cluster.objects.batch import COMPLETION_INDEX, Job, JobSpec, PodFailurePolicy, complete_job
 from stowplan_autoscaling.cluster.pods import ClusterPod
-from stowplan_autoscaling.kernel import SECOND
 from stowplan_scheduler.objects import ObjectMeta, PodSpec, PodStatus
 
 SETS = st.sets(st.integers(0, 60))

@@ -6,9 +6,9 @@ import pytest
 from msgspec.structs import replace
 
 from autoscaling.cluster.small_world import World, make_node, make_pod
+from stowplan_autoscaling.base.kernel import SECOND
 from stowplan_autoscaling.cluster.controllers.pod_gc import OUT_OF_SERVICE, PodGarbageCollector
 from stowplan_autoscaling.cluster.pods import FAILED, RUNNING, SUCCEEDED, ClusterPod
-from stowplan_autoscaling.kernel import SECOND
 from stowplan_scheduler.objects import NodeCondition, ObjectMeta, PodStatus, Taint
 
 

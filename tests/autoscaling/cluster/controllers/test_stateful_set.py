@@ -8,6 +8,7 @@ import pytest
 from msgspec.structs import replace
 
 from autoscaling.cluster.controllers.lab import START, Lab
+from stowplan_autoscaling.base.kernel import SECOND
 from stowplan_autoscaling.cluster.controllers.stateful_set import StatefulSetController
 from stowplan_autoscaling.cluster.objects.stateful_set import (
     RollingUpdateStatefulSet,
@@ -17,7 +18,6 @@ from stowplan_autoscaling.cluster.objects.stateful_set import (
     StatefulSetStatus,
     StatefulSetUpdateStrategy,
 )
-from stowplan_autoscaling.kernel import SECOND
 from stowplan_scheduler.objects import Container, LabelSelector, ObjectMeta, PodSpec, PodTemplateSpec
 
 LABELS = {"app": "db"}

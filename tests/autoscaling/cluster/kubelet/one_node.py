@@ -6,6 +6,8 @@ from typing import Any
 
 from msgspec.structs import replace
 
+from stowplan_autoscaling.base.kernel import SECOND, Kernel, nanoseconds
+from stowplan_autoscaling.base.streams import Streams
 from stowplan_autoscaling.cluster.api_server import ApiServer
 from stowplan_autoscaling.cluster.feed import ChangeFeed
 from stowplan_autoscaling.cluster.kubelet.application import ApplicationModel
@@ -14,8 +16,6 @@ from stowplan_autoscaling.cluster.kubelet.delays import fixed
 from stowplan_autoscaling.cluster.kubelet.kubelets import Kubelets
 from stowplan_autoscaling.cluster.objects.nodes import Node
 from stowplan_autoscaling.cluster.pods import PENDING, ClusterPod
-from stowplan_autoscaling.kernel import SECOND, Kernel, nanoseconds
-from stowplan_autoscaling.streams import Streams
 from stowplan_scheduler.objects import (
     Container,
     NodeStatus,

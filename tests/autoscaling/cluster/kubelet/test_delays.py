@@ -6,8 +6,8 @@ import math
 
 import pytest
 
+from stowplan_autoscaling.base.kernel import MILLISECOND, SECOND
 from stowplan_autoscaling.cluster.kubelet.delays import NO_DELAY, Delay, fixed, log_normal, uniform
-from stowplan_autoscaling.kernel import MILLISECOND, SECOND
 
 
 def test_a_uniform_delay_grows_linearly_with_the_share() -> None:

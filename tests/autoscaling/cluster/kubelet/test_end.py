@@ -5,12 +5,12 @@ from __future__ import annotations
 from msgspec.structs import replace
 
 from autoscaling.cluster.kubelet.one_node import START, Cluster, asking, container
+from stowplan_autoscaling.base.kernel import SECOND
 from stowplan_autoscaling.cluster.kubelet.application import ApplicationModel, ContainerModel, Probe
 from stowplan_autoscaling.cluster.kubelet.config import ImageCatalog
 from stowplan_autoscaling.cluster.kubelet.delays import fixed
 from stowplan_autoscaling.cluster.objects.nodes import Node
 from stowplan_autoscaling.cluster.pods import RUNNING, TRUE, ClusterPod
-from stowplan_autoscaling.kernel import SECOND
 from stowplan_scheduler.objects import ContainerImage, NodeSpec, NodeStatus, ObjectMeta, PodSpec, PodStatus, Taint
 
 STOPPING = ApplicationModel(default=ContainerModel(stop=fixed(5)))

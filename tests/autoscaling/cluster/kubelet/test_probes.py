@@ -5,9 +5,9 @@ from __future__ import annotations
 from hypothesis import given, settings
 from hypothesis import strategies as st
 
+from stowplan_autoscaling.base.kernel import SECOND
 from stowplan_autoscaling.cluster.kubelet.application import Probe, probe_of
 from stowplan_autoscaling.cluster.kubelet.probes import LIVENESS, READINESS, STARTUP, ProbeWorker
-from stowplan_autoscaling.kernel import SECOND
 from support.sweeps import sampled
 
 PROBES = st.builds(

@@ -7,10 +7,10 @@ from itertools import pairwise
 import pytest
 
 from autoscaling.cluster.kubelet.one_node import START, Cluster, asking, container
+from stowplan_autoscaling.base.kernel import SECOND
 from stowplan_autoscaling.cluster.kubelet.application import ApplicationModel, ContainerModel, Probe
 from stowplan_autoscaling.cluster.kubelet.config import ImageCatalog
 from stowplan_autoscaling.cluster.kubelet.delays import fixed, uniform
-from stowplan_autoscaling.kernel import SECOND
 
 
 def test_a_plain_pod_is_pending_at_once_and_running_and_ready_after_its_sandbox() -> None:

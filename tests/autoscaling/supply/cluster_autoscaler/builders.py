@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Iterable, Mapping
 
-from stowplan_autoscaling.kernel import MINUTE, SECOND
+from stowplan_autoscaling.base.kernel import MINUTE, SECOND
 from stowplan_autoscaling.supply.cluster_autoscaler.node_groups import GroupState, Instance, NodeGroup
 from stowplan_autoscaling.supply.cluster_autoscaler.observation import Observation
 from stowplan_autoscaling.supply.cluster_autoscaler.options import HOUR, AutoscalingOptions, GroupOptions

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from stowplan_autoscaling.kernel import MINUTE, SECOND
+from stowplan_autoscaling.base.kernel import MINUTE, SECOND
 from stowplan_autoscaling.supply.cluster_autoscaler.backoff import ExponentialBackoff
 from stowplan_autoscaling.supply.cluster_autoscaler.cluster_state import ClusterStateRegistry
 from stowplan_autoscaling.supply.cluster_autoscaler.node_groups import (

@@ -6,7 +6,7 @@ from collections.abc import Mapping
 
 import pytest
 
-from stowplan_autoscaling.kernel import MINUTE, SECOND
+from stowplan_autoscaling.base.kernel import MINUTE, SECOND
 from stowplan_autoscaling.supply.cluster_autoscaler.options import HOUR
 from stowplan_autoscaling.supply.cluster_autoscaler.pods import MIRROR, SAFE_TO_EVICT, SAFE_TO_EVICT_LOCAL_VOLUMES
 from stowplan_autoscaling.supply.cluster_autoscaler.scale_down.disruption import RemainingBudgets

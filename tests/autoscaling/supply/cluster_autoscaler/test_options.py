@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import pytest
 
-from stowplan_autoscaling.kernel import MINUTE, SECOND
+from stowplan_autoscaling.base.kernel import MINUTE, SECOND
 from stowplan_autoscaling.supply.cluster_autoscaler.node_groups import GroupConfig
 from stowplan_autoscaling.supply.cluster_autoscaler.options import (
     GIB,

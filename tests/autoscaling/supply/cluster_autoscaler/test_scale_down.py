@@ -6,7 +6,7 @@ from collections.abc import Mapping
 
 import pytest
 
-from stowplan_autoscaling.kernel import MINUTE, SECOND
+from stowplan_autoscaling.base.kernel import MINUTE, SECOND
 from stowplan_autoscaling.supply.cluster_autoscaler.decisions import (
     AddTaint,
     DeleteNode,

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from stowplan_autoscaling.kernel import MINUTE, SECOND
+from stowplan_autoscaling.base.kernel import MINUTE, SECOND
 from stowplan_autoscaling.supply.cluster_autoscaler.decisions import (
     DecreaseTargetSize,
     DeleteInstances,

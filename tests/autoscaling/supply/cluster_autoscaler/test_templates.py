@@ -2,8 +2,8 @@
 
 from __future__ import annotations
 
+from stowplan_autoscaling.base.kernel import MINUTE, SECOND
 from stowplan_autoscaling.cluster.objects.daemon_set import DaemonSet, DaemonSetSpec
-from stowplan_autoscaling.kernel import MINUTE, SECOND
 from stowplan_autoscaling.supply.cluster_autoscaler.options import AutoscalingOptions
 from stowplan_autoscaling.supply.cluster_autoscaler.taints import DELETION_CANDIDATE, TaintConfig
 from stowplan_autoscaling.supply.cluster_autoscaler.templates import (

@@ -11,7 +11,7 @@ from collections.abc import Sequence
 import numpy as np
 from msgspec.structs import replace
 
-from stowplan_autoscaling.kernel import SECOND
+from stowplan_autoscaling.base.kernel import SECOND
 from stowplan_autoscaling.supply.cluster_autoscaler.decisions import (
     AddTaint,
     DecreaseTargetSize,

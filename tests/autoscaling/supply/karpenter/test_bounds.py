@@ -9,7 +9,7 @@ from typing import Any
 
 import pytest
 
-from stowplan_autoscaling.kernel import MINUTE
+from stowplan_autoscaling.base.kernel import MINUTE
 from stowplan_autoscaling.supply.karpenter.disruption.candidates import Candidate
 from stowplan_autoscaling.supply.karpenter.disruption.consolidation import consolidate
 from stowplan_autoscaling.supply.karpenter.disruption.simulation import Scene

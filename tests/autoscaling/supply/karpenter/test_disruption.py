@@ -8,7 +8,7 @@ from typing import Any
 import pytest
 from msgspec.structs import replace as changed
 
-from stowplan_autoscaling.kernel import MINUTE, SECOND
+from stowplan_autoscaling.base.kernel import MINUTE, SECOND
 from stowplan_autoscaling.supply.karpenter.disruption.balanced import score
 from stowplan_autoscaling.supply.karpenter.disruption.budgets import allowed, remaining
 from stowplan_autoscaling.supply.karpenter.disruption.candidates import PoolTotals, may_be_disrupted

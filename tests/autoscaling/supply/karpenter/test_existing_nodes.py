@@ -7,7 +7,7 @@ from typing import Any
 import numpy as np
 import pytest
 
-from stowplan_autoscaling.kernel import MINUTE, SECOND
+from stowplan_autoscaling.base.kernel import MINUTE, SECOND
 from stowplan_autoscaling.supply.karpenter.existing_nodes import ExistingNodes
 from stowplan_autoscaling.supply.karpenter.labels import ZONE
 from stowplan_autoscaling.supply.karpenter.node_pools import Budget, Disruption

@@ -8,7 +8,7 @@ from typing import Any
 import numpy as np
 import pytest
 
-from stowplan_autoscaling.kernel import MINUTE, SECOND
+from stowplan_autoscaling.base.kernel import MINUTE, SECOND
 from stowplan_autoscaling.supply.karpenter.disruption import simulation
 from stowplan_autoscaling.supply.karpenter.disruption.bounds import are_hopeless
 from stowplan_autoscaling.supply.karpenter.disruption.consolidation import VainLook

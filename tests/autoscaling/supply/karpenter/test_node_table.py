@@ -6,7 +6,7 @@ import numpy as np
 import pytest
 from msgspec.structs import replace
 
-from stowplan_autoscaling.kernel import MINUTE, SECOND
+from stowplan_autoscaling.base.kernel import MINUTE, SECOND
 from stowplan_autoscaling.supply.karpenter.node_pools import Disruption
 from stowplan_autoscaling.supply.karpenter.node_table import NodeTable
 from stowplan_autoscaling.supply.karpenter.scheduler import Engine

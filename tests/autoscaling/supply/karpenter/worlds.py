@@ -7,7 +7,7 @@ from typing import Any
 
 from msgspec.structs import replace
 
-from stowplan_autoscaling.kernel import SECOND
+from stowplan_autoscaling.base.kernel import SECOND
 from stowplan_autoscaling.supply.karpenter.cluster_state import ClusterState
 from stowplan_autoscaling.supply.karpenter.disruption.controller import DisruptionController
 from stowplan_autoscaling.supply.karpenter.disruption.queue import DisruptionQueue

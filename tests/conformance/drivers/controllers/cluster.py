@@ -15,8 +15,8 @@ from msgspec.structs import replace
 from stowplan_autoscaling.cluster.objects.apps import Deployment
 from stowplan_autoscaling.cluster.objects.nodes import Node
 from stowplan_autoscaling.cluster.objects.policy import PodDisruptionBudget
-from stowplan_autoscaling.hpa.stored import HorizontalPodAutoscaler
-from stowplan_autoscaling.hpa.validation import InvalidHPAError, admit
+from stowplan_autoscaling.demand.hpa.stored import HorizontalPodAutoscaler
+from stowplan_autoscaling.demand.hpa.validation import InvalidHPAError, admit
 from stowplan_autoscaling.inputs.decode import without_nulls
 from stowplan_scheduler.config import ConfigurationError, load_configuration
 from stowplan_scheduler.config.errors import configuration_error_text

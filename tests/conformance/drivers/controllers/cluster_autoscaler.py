@@ -12,8 +12,8 @@ from typing import Any, Final
 import msgspec
 from msgspec.structs import replace
 
+from stowplan_autoscaling.base.kernel import MINUTE, SECOND
 from stowplan_autoscaling.inputs.decode import without_nulls
-from stowplan_autoscaling.kernel import MINUTE, SECOND
 from stowplan_autoscaling.supply.cluster_autoscaler.decisions import (
     DecreaseTargetSize,
     DeleteInstances,

@@ -13,6 +13,7 @@ from msgspec.structs import replace
 
 from conformance.drivers.controllers.points import Usage, UsageSpec
 from conformance.drivers.scheduler.scenario import First
+from stowplan_autoscaling.base.kernel import MILLISECOND, Kernel, nanoseconds, whole_seconds
 from stowplan_autoscaling.cluster.api_server import ApiServer
 from stowplan_autoscaling.cluster.client import Client
 from stowplan_autoscaling.cluster.controllers.deployment import DeploymentController
@@ -26,13 +27,12 @@ from stowplan_autoscaling.cluster.objects.nodes import Node
 from stowplan_autoscaling.cluster.pods import FALSE, RUNNING, TRUE, ClusterPod
 from stowplan_autoscaling.cluster.scheduling import SchedulerProcess
 from stowplan_autoscaling.cluster.selector_index import SelectorIndex
-from stowplan_autoscaling.hpa.controller import HPAFlags
-from stowplan_autoscaling.hpa.loop import HorizontalPodAutoscalers
-from stowplan_autoscaling.hpa.objects import Scale
-from stowplan_autoscaling.hpa.stored import HorizontalPodAutoscaler
-from stowplan_autoscaling.hpa.sync import Outcome
-from stowplan_autoscaling.hpa.workload_columns import WorkloadColumns
-from stowplan_autoscaling.kernel import MILLISECOND, Kernel, nanoseconds, whole_seconds
+from stowplan_autoscaling.demand.hpa.controller import HPAFlags
+from stowplan_autoscaling.demand.hpa.loop import HorizontalPodAutoscalers
+from stowplan_autoscaling.demand.hpa.objects import Scale
+from stowplan_autoscaling.demand.hpa.stored import HorizontalPodAutoscaler
+from stowplan_autoscaling.demand.hpa.sync import Outcome
+from stowplan_autoscaling.demand.hpa.workload_columns import WorkloadColumns
 from stowplan_scheduler.config import KubeSchedulerConfiguration
 from stowplan_scheduler.defaulting import default_pod, resolve_priority
 from stowplan_scheduler.effects import AttemptFailed, Effect, RecordEvent

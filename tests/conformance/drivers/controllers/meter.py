@@ -10,7 +10,7 @@ import numpy as np
 from numpy.typing import NDArray
 
 from conformance.drivers.controllers.points import Usage
-from stowplan_autoscaling.kernel import MICROSECOND, whole_seconds
+from stowplan_autoscaling.base.kernel import MICROSECOND, whole_seconds
 from stowplan_scheduler.cache.flags import all_true
 
 if TYPE_CHECKING:

@@ -9,16 +9,16 @@ from collections.abc import Mapping, Sequence
 from typing import TYPE_CHECKING, Any
 
 from conformance.drivers.controllers.points import Points
-from stowplan_autoscaling.hpa.metrics import MetricsError, PodMetric
-from stowplan_autoscaling.hpa.objects import CrossVersionObjectReference
-from stowplan_autoscaling.kernel import Action, Kernel, nanoseconds
+from stowplan_autoscaling.base.kernel import Action, Kernel, nanoseconds
+from stowplan_autoscaling.demand.hpa.metrics import MetricsError, PodMetric
+from stowplan_autoscaling.demand.hpa.objects import CrossVersionObjectReference
 from stowplan_scheduler.objects import LabelSelector
 from stowplan_scheduler.selectors import LabelQuery
 
 from .scenario_clock import EPOCH, EPS, seconds
 
 if TYPE_CHECKING:
-    from stowplan_autoscaling.hpa.workload_columns import WorkloadColumns
+    from stowplan_autoscaling.demand.hpa.workload_columns import WorkloadColumns
 
     from .cluster_world import PodLife
     from .meter import Measurement, Meter

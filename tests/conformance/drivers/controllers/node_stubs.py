@@ -10,14 +10,14 @@ from typing import TYPE_CHECKING, Any, Final
 
 from msgspec.structs import replace
 
+from stowplan_autoscaling.base.kernel import MICROSECOND, MILLISECOND, SECOND, Action, Kernel
+from stowplan_autoscaling.base.streams import Streams
 from stowplan_autoscaling.cluster.client import Client
 from stowplan_autoscaling.cluster.controllers.node_lifecycle import NodeLifecycleController
 from stowplan_autoscaling.cluster.controllers.taint_eviction import Deletion, TaintEvictionController
 from stowplan_autoscaling.cluster.node_faults import LEASE_PERIOD, READY, NodeFaults
 from stowplan_autoscaling.cluster.objects.nodes import Node
 from stowplan_autoscaling.cluster.pods import FALSE, TRUE, UNKNOWN, ClusterPod
-from stowplan_autoscaling.kernel import MICROSECOND, MILLISECOND, SECOND, Action, Kernel
-from stowplan_autoscaling.streams import Streams
 from stowplan_scheduler.defaulting import add_default_tolerations
 from stowplan_scheduler.objects import NodeCondition
 

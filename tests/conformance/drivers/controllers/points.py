@@ -17,7 +17,7 @@ import msgspec
 import numpy as np
 from numpy.typing import NDArray
 
-from stowplan_autoscaling.hpa.fixed_width import wrap64
+from stowplan_autoscaling.demand.hpa.fixed_width import wrap64
 
 RawPoint = Sequence[int | float]
 """[t, v1, v2, ...]."""

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from typing import Final
 
-from stowplan_autoscaling.kernel import MICROSECOND, MILLISECOND
+from stowplan_autoscaling.base.kernel import MICROSECOND, MILLISECOND
 from stowplan_scheduler.timestamps import parse_time
 
 EPOCH: Final = parse_time("2000-01-01T00:00:00Z")

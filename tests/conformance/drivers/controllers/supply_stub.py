@@ -11,8 +11,8 @@ from typing import TYPE_CHECKING, Any, Final
 import msgspec
 from msgspec.structs import replace
 
+from stowplan_autoscaling.base.kernel import Action, Kernel, nanoseconds
 from stowplan_autoscaling.cluster.objects.nodes import Node
-from stowplan_autoscaling.kernel import Action, Kernel, nanoseconds
 from stowplan_scheduler.quantity import milli_value, parse_quantity
 
 if TYPE_CHECKING:

@@ -14,10 +14,10 @@ from stowplan_autoscaling.cluster.client import Client
 from stowplan_autoscaling.cluster.informers import Informers
 
 if TYPE_CHECKING:
+    from stowplan_autoscaling.base.kernel import Kernel
     from stowplan_autoscaling.cluster.api_server import ApiServer
     from stowplan_autoscaling.cluster.feed import Change, ChangeFeed
     from stowplan_autoscaling.cluster.work_queue import Steps
-    from stowplan_autoscaling.kernel import Kernel
 
 
 class TurnInformers(Informers):

@@ -4,10 +4,10 @@ from __future__ import annotations
 
 from typing import Any
 
+from stowplan_autoscaling.base.kernel import SECOND
 from stowplan_autoscaling.cluster.objects.batch import COMPLETE, FAILED, SUSPENDED, CronJob, Job
 from stowplan_autoscaling.cluster.objects.daemon_set import DaemonSet
 from stowplan_autoscaling.cluster.objects.stateful_set import StatefulSet
-from stowplan_autoscaling.kernel import SECOND
 
 from .scenario_clock import EPOCH
 

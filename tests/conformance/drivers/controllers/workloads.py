@@ -12,6 +12,7 @@ from typing import Any, Final
 
 from msgspec.structs import replace
 
+from stowplan_autoscaling.base.kernel import whole_seconds
 from stowplan_autoscaling.cluster.client import Client
 from stowplan_autoscaling.cluster.controllers.cron_job import CronJobController
 from stowplan_autoscaling.cluster.controllers.daemon_set import DaemonSetController
@@ -29,9 +30,8 @@ from stowplan_autoscaling.cluster.objects.daemon_set import DaemonSet
 from stowplan_autoscaling.cluster.objects.stateful_set import StatefulSet
 from stowplan_autoscaling.cluster.pods import FALSE, ClusterPod
 from stowplan_autoscaling.cluster.work_queue import WorkQueue
-from stowplan_autoscaling.hpa.stored import HorizontalPodAutoscaler
-from stowplan_autoscaling.hpa.validation import InvalidHPAError, admit
-from stowplan_autoscaling.kernel import whole_seconds
+from stowplan_autoscaling.demand.hpa.stored import HorizontalPodAutoscaler
+from stowplan_autoscaling.demand.hpa.validation import InvalidHPAError, admit
 from stowplan_scheduler.config import ConfigurationError, KubeSchedulerConfiguration, load_configuration
 from stowplan_scheduler.config.errors import configuration_error_text
 from stowplan_scheduler.defaulting import default_pod_spec

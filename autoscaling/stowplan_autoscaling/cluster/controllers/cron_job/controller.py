@@ -11,16 +11,16 @@ from typing import TYPE_CHECKING, Final
 
 from stowplan_autoscaling.cluster.objects.batch import CronJob, Job
 from stowplan_autoscaling.cluster.work_queue import Steps, WorkQueue
+from stowplan_autoscaling.inputs.cron.errors import ScheduleError
 from stowplan_scheduler.objects import controller_of, key_of
 
-from .errors import ScheduleError
 from .slots import next_delay
 from .sync import CronJobSync, schedule_of
 
 if TYPE_CHECKING:
+    from stowplan_autoscaling.base.kernel import Kernel
     from stowplan_autoscaling.cluster.client import Client
     from stowplan_autoscaling.cluster.informers import Informers
-    from stowplan_autoscaling.kernel import Kernel
 
 KIND: Final = "CronJob"
 

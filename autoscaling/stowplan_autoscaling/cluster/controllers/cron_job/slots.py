@@ -4,11 +4,10 @@ from __future__ import annotations
 
 from typing import Final, NamedTuple
 
+from stowplan_autoscaling.base.kernel import MILLISECOND, SECOND
 from stowplan_autoscaling.cluster.objects.batch import CronJob
-from stowplan_autoscaling.kernel import MILLISECOND, SECOND
-
-from .errors import ScheduleError
-from .schedule import Schedule
+from stowplan_autoscaling.inputs.cron.errors import ScheduleError
+from stowplan_autoscaling.inputs.cron.schedule import Schedule
 
 NEXT_SCHEDULE_DELTA: Final = 100 * MILLISECOND
 """How long after a start the controller looks, so that clocks that disagree do not make it look too early."""

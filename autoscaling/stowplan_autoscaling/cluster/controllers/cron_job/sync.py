@@ -14,6 +14,7 @@ from typing import TYPE_CHECKING, Final
 
 from msgspec.structs import replace
 
+from stowplan_autoscaling.base.kernel import SECOND
 from stowplan_autoscaling.cluster.errors import AlreadyExistsError, ApiError, NotFoundError
 from stowplan_autoscaling.cluster.objects.batch import (
     COMPLETE,
@@ -27,17 +28,16 @@ from stowplan_autoscaling.cluster.objects.batch import (
     finished_condition,
     is_true,
 )
-from stowplan_autoscaling.kernel import SECOND
+from stowplan_autoscaling.inputs.cron.errors import ScheduleError
+from stowplan_autoscaling.inputs.cron.schedule import Schedule, load_zone, parse_schedule
 from stowplan_scheduler.objects import ObjectMeta, OwnerReference
 
-from .errors import ScheduleError
-from .schedule import Schedule, load_zone, parse_schedule
 from .slots import MANY_MISSED, find_slot, next_delay
 
 if TYPE_CHECKING:
+    from stowplan_autoscaling.base.kernel import Kernel
     from stowplan_autoscaling.cluster.client import Client
     from stowplan_autoscaling.cluster.work_queue import Steps
-    from stowplan_autoscaling.kernel import Kernel
 
 KIND: Final = "CronJob"
 _MINUTE: Final = 60 * SECOND

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from typing import Final
 
-from stowplan_autoscaling.kernel import MINUTE, SECOND
+from stowplan_autoscaling.base.kernel import MINUTE, SECOND
 
 FIRST_DELAY: Final = SECOND
 MAX_DELAY: Final = 15 * MINUTE

@@ -9,11 +9,11 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING, Final
 
+from stowplan_autoscaling.base.kernel import SECOND
 from stowplan_autoscaling.cluster.expectations import Expectations, WriteRecord
 from stowplan_autoscaling.cluster.objects.daemon_set import DaemonSet
 from stowplan_autoscaling.cluster.pods import ClusterPod
 from stowplan_autoscaling.cluster.work_queue import Steps, WorkQueue
-from stowplan_autoscaling.kernel import SECOND
 from stowplan_scheduler.objects import controller_of, key_of
 
 from .backoff import FailureBackoff
@@ -22,9 +22,9 @@ from .placement import Placement
 from .sync import DaemonSetSync
 
 if TYPE_CHECKING:
+    from stowplan_autoscaling.base.kernel import Kernel
     from stowplan_autoscaling.cluster.client import Client
     from stowplan_autoscaling.cluster.informers import Informers
-    from stowplan_autoscaling.kernel import Kernel
     from stowplan_scheduler.objects import Node
 
 KIND: Final = "DaemonSet"

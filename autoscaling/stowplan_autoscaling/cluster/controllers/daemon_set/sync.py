@@ -13,24 +13,24 @@ from typing import TYPE_CHECKING, Final
 
 from msgspec.structs import replace
 
+from stowplan_autoscaling.base.kernel import SECOND
 from stowplan_autoscaling.cluster.client import SLOW_START, SlowStart
 from stowplan_autoscaling.cluster.errors import ApiError, NotFoundError
 from stowplan_autoscaling.cluster.int_or_percent import scaled_value
 from stowplan_autoscaling.cluster.objects.apps import ROLLING_UPDATE
 from stowplan_autoscaling.cluster.objects.daemon_set import DaemonSet
 from stowplan_autoscaling.cluster.pods import FAILED, SUCCEEDED, ClusterPod
-from stowplan_autoscaling.kernel import SECOND
 
 from . import history
 from .ledger import Ledger, by_age
 from .placement import new_pod
 
 if TYPE_CHECKING:
+    from stowplan_autoscaling.base.kernel import Kernel
     from stowplan_autoscaling.cluster.client import Client
     from stowplan_autoscaling.cluster.expectations import Expectations, WriteRecord
     from stowplan_autoscaling.cluster.informers import Informers
     from stowplan_autoscaling.cluster.work_queue import Steps, WorkQueue
-    from stowplan_autoscaling.kernel import Kernel
 
     from .backoff import FailureBackoff
     from .placement import Eligibility

@@ -21,9 +21,9 @@ from .settled import Settled, Steady, look_again
 from .sync import DeploymentSync
 
 if TYPE_CHECKING:
+    from stowplan_autoscaling.base.kernel import Kernel
     from stowplan_autoscaling.cluster.client import Client
     from stowplan_autoscaling.cluster.informers import Informers
-    from stowplan_autoscaling.kernel import Kernel
 
 KIND: Final = "Deployment"
 MAX_RETRIES: Final = 15

@@ -7,6 +7,7 @@ from typing import TYPE_CHECKING
 
 import msgspec
 
+from stowplan_autoscaling.base.kernel import SECOND
 from stowplan_autoscaling.cluster.objects.apps import (
     Deployment,
     DeploymentSpec,
@@ -15,7 +16,6 @@ from stowplan_autoscaling.cluster.objects.apps import (
     ReplicaSetSpec,
 )
 from stowplan_autoscaling.cluster.objects.conditions import condition_of
-from stowplan_autoscaling.kernel import SECOND
 from stowplan_scheduler.objects import ObjectMeta
 
 from . import status

@@ -11,9 +11,9 @@ from typing import Final
 
 from msgspec.structs import replace
 
+from stowplan_autoscaling.base.kernel import SECOND, whole_seconds
 from stowplan_autoscaling.cluster.objects.apps import Condition, Deployment, DeploymentStatus, ReplicaSet
 from stowplan_autoscaling.cluster.objects.conditions import condition_of
-from stowplan_autoscaling.kernel import SECOND, whole_seconds
 
 from .arithmetic import available, has_deadline, max_unavailable, total
 

@@ -21,10 +21,10 @@ from . import arithmetic, revisions, status
 from .settled import Settled, Steady, look_again
 
 if TYPE_CHECKING:
+    from stowplan_autoscaling.base.kernel import Kernel
     from stowplan_autoscaling.cluster.client import Client
     from stowplan_autoscaling.cluster.informers import Informers
     from stowplan_autoscaling.cluster.work_queue import Steps, WorkQueue
-    from stowplan_autoscaling.kernel import Kernel
 
 
 class DeploymentSync:

@@ -11,6 +11,7 @@ from typing import TYPE_CHECKING, Final
 
 from msgspec.structs import replace
 
+from stowplan_autoscaling.base.kernel import MINUTE
 from stowplan_autoscaling.cluster.errors import ApiError, ConflictError
 from stowplan_autoscaling.cluster.int_or_percent import scaled_value
 from stowplan_autoscaling.cluster.objects.conditions import condition_of
@@ -25,7 +26,6 @@ from stowplan_autoscaling.cluster.objects.policy import (
 )
 from stowplan_autoscaling.cluster.pods import ENDED, ClusterPod
 from stowplan_autoscaling.cluster.work_queue import Steps, WorkQueue
-from stowplan_autoscaling.kernel import MINUTE
 from stowplan_scheduler.objects import PodCondition, key_of
 from stowplan_scheduler.objects.meta import LabelSelector
 from stowplan_scheduler.timestamps import format_time, parse_time
@@ -34,9 +34,9 @@ from .budget_pods import BudgetIndex, BudgetPods, is_healthy
 from .expected_scale import ExpectedScaleError, expected_scale
 
 if TYPE_CHECKING:
+    from stowplan_autoscaling.base.kernel import Kernel
     from stowplan_autoscaling.cluster.client import Client
     from stowplan_autoscaling.cluster.informers import Informers
-    from stowplan_autoscaling.kernel import Kernel
 
 KIND: Final = "PodDisruptionBudget"
 

@@ -5,9 +5,9 @@ from __future__ import annotations
 from collections.abc import Sequence
 from typing import Final, NamedTuple
 
+from stowplan_autoscaling.base.kernel import SECOND
 from stowplan_autoscaling.cluster.objects.batch import INDEX_FAILURE_COUNT, INDEX_IGNORED_FAILURE_COUNT
 from stowplan_autoscaling.cluster.pods import FALSE, ClusterPod
-from stowplan_autoscaling.kernel import SECOND
 
 FIRST_DELAY: Final = 10 * SECOND
 MAX_DELAY: Final = 600 * SECOND

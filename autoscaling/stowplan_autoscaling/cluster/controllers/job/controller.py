@@ -13,11 +13,11 @@ from __future__ import annotations
 from contextlib import suppress
 from typing import TYPE_CHECKING, Final
 
+from stowplan_autoscaling.base.kernel import MINUTE, SECOND, whole_seconds
 from stowplan_autoscaling.cluster.errors import NotFoundError
 from stowplan_autoscaling.cluster.objects.batch import Job, finished_condition
 from stowplan_autoscaling.cluster.pods import ClusterPod
 from stowplan_autoscaling.cluster.work_queue import Steps, WorkQueue
-from stowplan_autoscaling.kernel import MINUTE, SECOND, whole_seconds
 from stowplan_scheduler.objects import controller_of, key_of
 
 from .finalizers import has_finalizer, remove_finalizer
@@ -28,9 +28,9 @@ from .sync import sync_steps
 if TYPE_CHECKING:
     from collections.abc import Callable
 
+    from stowplan_autoscaling.base.kernel import Kernel
     from stowplan_autoscaling.cluster.client import Client
     from stowplan_autoscaling.cluster.informers import Informers
-    from stowplan_autoscaling.kernel import Kernel
 
 KIND: Final = "Job"
 BATCH_PERIOD: Final = SECOND

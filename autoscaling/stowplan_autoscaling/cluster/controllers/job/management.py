@@ -7,6 +7,7 @@ from typing import TYPE_CHECKING, Final
 
 from msgspec.structs import replace
 
+from stowplan_autoscaling.base.kernel import SECOND
 from stowplan_autoscaling.cluster.client import SlowStart
 from stowplan_autoscaling.cluster.errors import ApiError, NotFoundError
 from stowplan_autoscaling.cluster.objects.batch import (
@@ -16,7 +17,6 @@ from stowplan_autoscaling.cluster.objects.batch import (
     TRACKING_FINALIZER,
 )
 from stowplan_autoscaling.cluster.pod_template import pod_from_template
-from stowplan_autoscaling.kernel import SECOND
 from stowplan_scheduler.objects import OwnerReference
 
 from . import indexes

@@ -15,10 +15,10 @@ from .indexes import UNKNOWN, Intervals, index_of
 from .memory import NOTHING_FAILED, JobMemory
 
 if TYPE_CHECKING:
+    from stowplan_autoscaling.base.kernel import Kernel
     from stowplan_autoscaling.cluster.client import Client
     from stowplan_autoscaling.cluster.objects.batch import Job, JobStatus
     from stowplan_autoscaling.cluster.work_queue import Steps, WorkQueue
-    from stowplan_autoscaling.kernel import Kernel
 
 
 class SyncState:

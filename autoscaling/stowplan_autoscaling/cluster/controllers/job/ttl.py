@@ -4,15 +4,15 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING
 
+from stowplan_autoscaling.base.kernel import SECOND
 from stowplan_autoscaling.cluster.objects.batch import Job, finished_condition
 from stowplan_autoscaling.cluster.work_queue import Steps, WorkQueue
-from stowplan_autoscaling.kernel import SECOND
 from stowplan_scheduler.objects import key_of
 
 if TYPE_CHECKING:
+    from stowplan_autoscaling.base.kernel import Kernel
     from stowplan_autoscaling.cluster.client import Client
     from stowplan_autoscaling.cluster.informers import Informers
-    from stowplan_autoscaling.kernel import Kernel
 
 
 class TtlAfterFinishedController:

@@ -16,9 +16,9 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING, Any, Final
 
+from stowplan_autoscaling.base.kernel import MILLISECOND, SECOND, Timer
 from stowplan_autoscaling.cluster.pods import FALSE, TRUE, UNKNOWN, ClusterPod
 from stowplan_autoscaling.cluster.work_queue import Steps, WorkQueue
-from stowplan_autoscaling.kernel import MILLISECOND, SECOND, Timer
 from stowplan_scheduler.cache.node_tree import zone_key
 
 from .conditions import as_unknown, ready_status
@@ -28,11 +28,11 @@ from .taints import NOT_READY, UNREACHABLE, Outcome, has_taint, no_schedule_chan
 from .zones import EvictionRates, ZoneCounts, ZoneQueue, ZoneState, counted_zone_of
 
 if TYPE_CHECKING:
+    from stowplan_autoscaling.base.kernel import Kernel
     from stowplan_autoscaling.cluster.client import Client
     from stowplan_autoscaling.cluster.informers import Informers
     from stowplan_autoscaling.cluster.node_faults import NodeFaults
     from stowplan_autoscaling.cluster.objects.nodes import Node
-    from stowplan_autoscaling.kernel import Kernel
 
 MONITOR_PERIOD: Final = 5 * SECOND
 GRACE: Final = 50 * SECOND

@@ -14,7 +14,7 @@ from dataclasses import dataclass
 from enum import Enum
 from typing import Final
 
-from stowplan_autoscaling.kernel import SECOND
+from stowplan_autoscaling.base.kernel import SECOND
 from stowplan_scheduler.cache.node_tree import zone_key
 from stowplan_scheduler.objects import Node
 

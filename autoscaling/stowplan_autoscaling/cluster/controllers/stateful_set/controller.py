@@ -8,19 +8,19 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING, Final
 
+from stowplan_autoscaling.base.kernel import SECOND
 from stowplan_autoscaling.cluster.expectations import WriteRecord
 from stowplan_autoscaling.cluster.objects.stateful_set import StatefulSet
 from stowplan_autoscaling.cluster.pods import ClusterPod
 from stowplan_autoscaling.cluster.work_queue import Steps, WorkQueue
-from stowplan_autoscaling.kernel import SECOND
 from stowplan_scheduler.objects import controller_of, key_of
 
 from .sync import StatefulSetSync
 
 if TYPE_CHECKING:
+    from stowplan_autoscaling.base.kernel import Kernel
     from stowplan_autoscaling.cluster.client import Client
     from stowplan_autoscaling.cluster.informers import Informers
-    from stowplan_autoscaling.kernel import Kernel
 
 KIND: Final = "StatefulSet"
 

@@ -4,12 +4,12 @@ from __future__ import annotations
 
 from typing import Final
 
+from stowplan_autoscaling.base.kernel import SECOND
 from stowplan_autoscaling.cluster.objects.controller_revision import ControllerRevision
 from stowplan_autoscaling.cluster.objects.stateful_set import StatefulSet
 from stowplan_autoscaling.cluster.pod_template import pod_from_template
 from stowplan_autoscaling.cluster.pods import ENDED, RUNNING, ClusterPod
 from stowplan_autoscaling.inputs.storage.claims import with_claim_volumes
-from stowplan_autoscaling.kernel import SECOND
 from stowplan_scheduler.objects import OwnerReference
 
 REVISION_LABEL: Final = "controller-revision-hash"

@@ -14,26 +14,26 @@ from typing import TYPE_CHECKING, Final
 
 from msgspec.structs import replace
 
+from stowplan_autoscaling.base.kernel import MILLISECOND
 from stowplan_autoscaling.cluster.errors import AlreadyExistsError, ApiError, ConflictError, NotFoundError
 from stowplan_autoscaling.cluster.int_or_percent import scaled_value
 from stowplan_autoscaling.cluster.objects.apps import Condition
 from stowplan_autoscaling.cluster.objects.conditions import condition_of
 from stowplan_autoscaling.cluster.objects.stateful_set import ON_DELETE, RECREATE, StatefulSet, StatefulSetStatus
 from stowplan_autoscaling.inputs.storage.claims import claims_of_set
-from stowplan_autoscaling.kernel import MILLISECOND
 
 from . import identity
 from .history import Revisions, find_revisions, truncate
 from .identity import ordinal_of, revision_of
 
 if TYPE_CHECKING:
+    from stowplan_autoscaling.base.kernel import Kernel
     from stowplan_autoscaling.cluster.client import Client
     from stowplan_autoscaling.cluster.expectations import WriteRecord
     from stowplan_autoscaling.cluster.informers import Informers
     from stowplan_autoscaling.cluster.objects.controller_revision import ControllerRevision
     from stowplan_autoscaling.cluster.pods import ClusterPod
     from stowplan_autoscaling.cluster.work_queue import Steps
-    from stowplan_autoscaling.kernel import Kernel
 
 PROGRESSING: Final = "Progressing"
 MAX_BATCH: Final = 500

@@ -10,7 +10,7 @@ from collections.abc import Iterator
 from dataclasses import dataclass
 from typing import Final
 
-from stowplan_autoscaling.kernel import FOREVER, SECOND
+from stowplan_autoscaling.base.kernel import FOREVER, SECOND
 
 from .budgets import remaining
 from .candidates import Candidate, CandidateFinder

@@ -10,7 +10,7 @@ from collections.abc import Callable, KeysView, Sequence
 from dataclasses import dataclass, field
 from typing import Final
 
-from stowplan_autoscaling.kernel import MILLISECOND, MINUTE, SECOND
+from stowplan_autoscaling.base.kernel import MILLISECOND, MINUTE, SECOND
 from stowplan_autoscaling.supply.karpenter.cluster_state import ClusterState
 
 from .commands import Command

@@ -9,8 +9,8 @@ from itertools import product
 from math import prod
 from typing import Final
 
+from stowplan_autoscaling.base.text.terms import Term
 from stowplan_autoscaling.inputs.errors import FieldError, InputError, shown
-from stowplan_autoscaling.text.terms import Term
 
 from .lookup import Reference, Selection, parse_target
 

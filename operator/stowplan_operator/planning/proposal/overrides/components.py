@@ -4,10 +4,10 @@ from __future__ import annotations
 
 from collections.abc import Iterable, Mapping, Sequence
 
-from stowplan_autoscaling.edits.component import Components, components_of
-from stowplan_autoscaling.edits.edit import Object, ObjectEdit, written_key
-from stowplan_autoscaling.edits.folders import named_components, replace_components
-from stowplan_autoscaling.loading.owners import at, put
+from stowplan_autoscaling.cosim.edits.edit import Object, ObjectEdit, written_key
+from stowplan_autoscaling.cosim.loading.owners import at, put
+from stowplan_autoscaling.questions.patches.component import Components, components_of
+from stowplan_autoscaling.questions.patches.folders import named_components, replace_components
 
 from .editing import EditedObject
 

@@ -4,8 +4,8 @@ from __future__ import annotations
 
 from typing import Final
 
-from stowplan_autoscaling.fitting.snapshot import Object, dig
-from stowplan_autoscaling.loading.owners import at, entries
+from stowplan_autoscaling.cosim.loading.owners import at, entries
+from stowplan_autoscaling.questions.fitting.snapshot import Object, dig
 
 _TARGET: Final = "targetCPUUtilizationPercentage"
 _DEFAULT_TARGET: Final = 80

@@ -5,14 +5,14 @@ from __future__ import annotations
 import re
 from collections.abc import Sequence
 
-from stowplan_autoscaling.fitting.snapshot import Object
+from stowplan_autoscaling.base.text.terms import Term
+from stowplan_autoscaling.cosim.loading.changed_fields import is_lower
+from stowplan_autoscaling.cosim.loading.owners import at, entries, template_in
+from stowplan_autoscaling.cosim.loading.validation.api_fields import check_fields
 from stowplan_autoscaling.inputs.errors import FieldError
 from stowplan_autoscaling.inputs.keys import Key
 from stowplan_autoscaling.inputs.leaves import Leaf
-from stowplan_autoscaling.loading.changed_fields import is_lower
-from stowplan_autoscaling.loading.owners import at, entries, template_in
-from stowplan_autoscaling.loading.validation.api_fields import check_fields
-from stowplan_autoscaling.text.terms import Term
+from stowplan_autoscaling.questions.fitting.snapshot import Object
 
 
 def group_of(template: Object) -> Key:

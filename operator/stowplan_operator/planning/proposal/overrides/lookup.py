@@ -10,22 +10,22 @@ from fnmatch import translate
 from functools import cached_property
 from typing import Final, NamedTuple
 
-from stowplan_autoscaling.ecosystem import clouds
-from stowplan_autoscaling.ecosystem.workload_kinds import WORKLOAD_KINDS
-from stowplan_autoscaling.edits.edit import Identity, written_key
-from stowplan_autoscaling.fitting.snapshot import Object
+from stowplan_autoscaling.base.text.reader_role import BIND_READER_ROLE
+from stowplan_autoscaling.cosim.edits.edit import Identity, written_key
+from stowplan_autoscaling.cosim.loading.changed_fields import SCHEDULER
+from stowplan_autoscaling.cosim.loading.owners import RECORDED_POD, at, controller_in, target_in, template_in
+from stowplan_autoscaling.cosim.loading.pool_objects import only_advises
+from stowplan_autoscaling.cosim.loading.pools.group_objects import AUTOSCALER, GROUP, is_group_object
+from stowplan_autoscaling.cosim.loading.schedulers.running import snapshot_data
+from stowplan_autoscaling.cosim.loading.schema.fields import RULES
+from stowplan_autoscaling.cosim.loading.schema.kinds import KINDS, Role
 from stowplan_autoscaling.inputs.config_maps import FORBIDDEN
+from stowplan_autoscaling.inputs.ecosystem import clouds
+from stowplan_autoscaling.inputs.ecosystem.workload_kinds import WORKLOAD_KINDS
 from stowplan_autoscaling.inputs.errors import FieldError, shown
 from stowplan_autoscaling.inputs.keys import BATCH, CONVERTED
-from stowplan_autoscaling.loading.changed_fields import SCHEDULER
-from stowplan_autoscaling.loading.owners import RECORDED_POD, at, controller_in, target_in, template_in
-from stowplan_autoscaling.loading.pool_objects import only_advises
-from stowplan_autoscaling.loading.pools.group_objects import AUTOSCALER, GROUP, is_group_object
-from stowplan_autoscaling.loading.schedulers.running import snapshot_data
-from stowplan_autoscaling.loading.schema.fields import RULES
-from stowplan_autoscaling.loading.schema.kinds import KINDS, Role
-from stowplan_autoscaling.spec.errors import some_of
-from stowplan_autoscaling.text.reader_role import BIND_READER_ROLE
+from stowplan_autoscaling.inputs.spec.errors import some_of
+from stowplan_autoscaling.questions.fitting.snapshot import Object
 from stowplan_scheduler.defaulting import DEFAULT_SCHEDULER_NAME
 from stowplan_scheduler.selectors import LabelQuery
 

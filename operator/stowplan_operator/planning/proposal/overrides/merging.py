@@ -6,12 +6,12 @@ from collections.abc import Mapping, Sequence
 from copy import deepcopy
 from typing import Any, Final
 
-from stowplan_autoscaling.edits.merge_keys import merge_keys
-from stowplan_autoscaling.fitting.snapshot import Object, dig
+from stowplan_autoscaling.cosim.loading.owners import at, put
 from stowplan_autoscaling.inputs.decode import field_path
 from stowplan_autoscaling.inputs.errors import FieldError, shown
-from stowplan_autoscaling.loading.owners import at, put
-from stowplan_autoscaling.spec.errors import near
+from stowplan_autoscaling.inputs.spec.errors import near
+from stowplan_autoscaling.questions.fitting.snapshot import Object, dig
+from stowplan_autoscaling.questions.patches.merge_keys import merge_keys
 
 from .withheld import WithheldFields
 

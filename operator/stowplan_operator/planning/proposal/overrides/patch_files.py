@@ -8,18 +8,18 @@ from dataclasses import dataclass, field
 from pathlib import Path
 from typing import Any, Final, NamedTuple
 
-from stowplan_autoscaling.edits.component import KUSTOMIZATION, NODES_FILE, NODES_NOTE, UNPATCHED
-from stowplan_autoscaling.edits.edit import Identity
-from stowplan_autoscaling.edits.targets import is_mark
-from stowplan_autoscaling.fitting.snapshot import Object, dig
-from stowplan_autoscaling.hpa.selector_text import parse_selector
+from stowplan_autoscaling.base.text.terms import Term
+from stowplan_autoscaling.cosim.edits.edit import Identity
+from stowplan_autoscaling.cosim.loading.owners import at
+from stowplan_autoscaling.cosim.loading.schema.kinds import check_spelling
+from stowplan_autoscaling.demand.hpa.selector_text import parse_selector
 from stowplan_autoscaling.inputs.errors import InputError
 from stowplan_autoscaling.inputs.formats.sources import find_files
 from stowplan_autoscaling.inputs.formats.yaml_reader import read_yaml
-from stowplan_autoscaling.loading.owners import at
-from stowplan_autoscaling.loading.schema.kinds import check_spelling
-from stowplan_autoscaling.spec.errors import near
-from stowplan_autoscaling.text.terms import Term
+from stowplan_autoscaling.inputs.spec.errors import near
+from stowplan_autoscaling.questions.fitting.snapshot import Object, dig
+from stowplan_autoscaling.questions.patches.component import KUSTOMIZATION, NODES_FILE, NODES_NOTE, UNPATCHED
+from stowplan_autoscaling.questions.patches.targets import is_mark
 from stowplan_operator.planning.proposal.manifest_files import contents_of, read_side
 from stowplan_scheduler.selectors import SelectorError
 

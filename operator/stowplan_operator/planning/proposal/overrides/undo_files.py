@@ -4,14 +4,14 @@ from __future__ import annotations
 
 from collections.abc import Iterator, Mapping, Sequence
 
-from stowplan_autoscaling.edits.edit import Identity, Object, written_key
-from stowplan_autoscaling.edits.fields import UNDONE_BY_KEY, fields_of, shown_field, with_field
-from stowplan_autoscaling.edits.rollback import PROFILE
-from stowplan_autoscaling.edits.undo import UndoRecord
+from stowplan_autoscaling.cosim.edits.edit import Identity, Object, written_key
+from stowplan_autoscaling.cosim.loading.changed_fields import changed_fields
+from stowplan_autoscaling.cosim.loading.owners import at, put
 from stowplan_autoscaling.inputs.errors import FieldError, InputError
 from stowplan_autoscaling.inputs.keys import Key
-from stowplan_autoscaling.loading.changed_fields import changed_fields
-from stowplan_autoscaling.loading.owners import at, put
+from stowplan_autoscaling.questions.patches.fields import UNDONE_BY_KEY, fields_of, shown_field, with_field
+from stowplan_autoscaling.questions.patches.rollback import PROFILE
+from stowplan_autoscaling.questions.patches.undo import UndoRecord
 from stowplan_operator.planning.proposal.server_fields import with_server_fields
 
 from .editing import EditedObject, Editor

@@ -8,11 +8,24 @@ from typing import Final
 
 from msgspec.structs import replace
 
-from stowplan_autoscaling.edits.component import KUSTOMIZATION
-from stowplan_autoscaling.edits.edit import Identity, Object
-from stowplan_autoscaling.edits.fields import UNDONE_BY_KEY, FieldEdit, fields_of, shown_field, value_at, with_field
-from stowplan_autoscaling.edits.rollback import REPLICAS, located, scaled_workloads
-from stowplan_autoscaling.edits.undo import (
+from stowplan_autoscaling.cosim.edits.edit import Identity, Object
+from stowplan_autoscaling.cosim.loading.changed_fields import SCHEDULER, changed_fields
+from stowplan_autoscaling.cosim.loading.owners import controller_in
+from stowplan_autoscaling.cosim.loading.workloads.managers import HELM, managers_of
+from stowplan_autoscaling.cosim.results.undo import UndoReport
+from stowplan_autoscaling.inputs.keys import Key
+from stowplan_autoscaling.inputs.spec.errors import some_of
+from stowplan_autoscaling.questions.patches.component import KUSTOMIZATION
+from stowplan_autoscaling.questions.patches.fields import (
+    UNDONE_BY_KEY,
+    FieldEdit,
+    fields_of,
+    shown_field,
+    value_at,
+    with_field,
+)
+from stowplan_autoscaling.questions.patches.rollback import REPLICAS, located, scaled_workloads
+from stowplan_autoscaling.questions.patches.undo import (
     RECORD_FILE,
     ObjectRecord,
     UndoRecord,
@@ -22,12 +35,6 @@ from stowplan_autoscaling.edits.undo import (
     record_in,
     states_of,
 )
-from stowplan_autoscaling.inputs.keys import Key
-from stowplan_autoscaling.loading.changed_fields import SCHEDULER, changed_fields
-from stowplan_autoscaling.loading.owners import controller_in
-from stowplan_autoscaling.loading.workloads.managers import HELM, managers_of
-from stowplan_autoscaling.results.undo import UndoReport
-from stowplan_autoscaling.spec.errors import some_of
 from stowplan_operator.planning.proposal.server_fields import with_server_fields
 from stowplan_operator.resources.scheduler_profile import KIND as PROFILE_KIND
 

@@ -7,15 +7,15 @@ from copy import deepcopy
 from itertools import pairwise
 from typing import Any, Final
 
-from stowplan_autoscaling.ecosystem.clouds.aws import PREFIX_DELEGATION
-from stowplan_autoscaling.fitting.snapshot import Object
+from stowplan_autoscaling.base.text.terms import Term
+from stowplan_autoscaling.cosim.loading.owners import at, entries, template_in
+from stowplan_autoscaling.cosim.loading.pools.autoscaler_flags import autoscaler_arguments, is_autoscaler
+from stowplan_autoscaling.cosim.loading.pools.karpenter_flags import is_karpenter, karpenter_arguments
+from stowplan_autoscaling.inputs.ecosystem.clouds.aws import PREFIX_DELEGATION
 from stowplan_autoscaling.inputs.errors import FieldError
 from stowplan_autoscaling.inputs.leaves import changed_leaves
 from stowplan_autoscaling.inputs.shapes import WITHHELD
-from stowplan_autoscaling.loading.owners import at, entries, template_in
-from stowplan_autoscaling.loading.pools.autoscaler_flags import autoscaler_arguments, is_autoscaler
-from stowplan_autoscaling.loading.pools.karpenter_flags import is_karpenter, karpenter_arguments
-from stowplan_autoscaling.text.terms import Term
+from stowplan_autoscaling.questions.fitting.snapshot import Object
 
 _EDITED: Final = "edited"
 """Stands for the checksum of a field whose new value is known only in part."""

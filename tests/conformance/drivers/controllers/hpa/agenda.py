@@ -10,7 +10,7 @@ import heapq
 from collections.abc import Callable
 from typing import Final
 
-from stowplan_autoscaling.kernel import MILLISECOND, SECOND, nanoseconds, whole_seconds
+from stowplan_autoscaling.base.kernel import MILLISECOND, SECOND, nanoseconds, whole_seconds
 
 START: Final = 946_684_800 * SECOND
 """2000-01-01T00:00:00Z, the first moment of every scenario."""

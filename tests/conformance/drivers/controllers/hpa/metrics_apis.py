@@ -10,11 +10,11 @@ from collections.abc import Mapping, Sequence
 from dataclasses import dataclass, field
 
 from conformance.drivers.controllers.points import Points, Usage
+from stowplan_autoscaling.base.kernel import SECOND, nanoseconds
 from stowplan_autoscaling.cluster.pods import RUNNING
-from stowplan_autoscaling.hpa.fixed_width import wrap64
-from stowplan_autoscaling.hpa.metrics import DEFAULT_WINDOW, MetricsError, PodMetric
-from stowplan_autoscaling.hpa.objects import CrossVersionObjectReference
-from stowplan_autoscaling.kernel import SECOND, nanoseconds
+from stowplan_autoscaling.demand.hpa.fixed_width import wrap64
+from stowplan_autoscaling.demand.hpa.metrics import DEFAULT_WINDOW, MetricsError, PodMetric
+from stowplan_autoscaling.demand.hpa.objects import CrossVersionObjectReference
 from stowplan_scheduler.objects import LabelSelector
 from stowplan_scheduler.selectors import LabelQuery
 
@@ -101,7 +101,7 @@ class _Value:
 
 
 class ScenarioMetrics:
-    """Implements stowplan_autoscaling.hpa.MetricsClient."""
+    """Implements stowplan_autoscaling.demand.hpa.MetricsClient."""
 
     def __init__(self, world: World, agenda: Agenda) -> None:
         """Starts the scrapers."""

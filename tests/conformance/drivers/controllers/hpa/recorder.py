@@ -10,9 +10,9 @@ import re
 from collections.abc import Callable, Sequence
 from typing import Any, Final
 
-from stowplan_autoscaling.hpa.objects import HorizontalPodAutoscalerStatus, MetricStatus, MetricValueStatus
-from stowplan_autoscaling.hpa.sync import Outcome
-from stowplan_autoscaling.kernel import SECOND
+from stowplan_autoscaling.base.kernel import SECOND
+from stowplan_autoscaling.demand.hpa.objects import HorizontalPodAutoscalerStatus, MetricStatus, MetricValueStatus
+from stowplan_autoscaling.demand.hpa.sync import Outcome
 
 from .agenda import START
 

@@ -10,10 +10,10 @@ from typing import Any, Final
 from msgspec.structs import replace
 
 from conformance.drivers.controllers.hpa.sync_queue import SyncQueue
-from stowplan_autoscaling.hpa.controller import HorizontalController, HPAFlags
-from stowplan_autoscaling.hpa.objects import HorizontalPodAutoscaler, Scale, ScaleError
-from stowplan_autoscaling.hpa.validation import InvalidHPAError, admit
-from stowplan_autoscaling.kernel import MILLISECOND, nanoseconds
+from stowplan_autoscaling.base.kernel import MILLISECOND, nanoseconds
+from stowplan_autoscaling.demand.hpa.controller import HorizontalController, HPAFlags
+from stowplan_autoscaling.demand.hpa.objects import HorizontalPodAutoscaler, Scale, ScaleError
+from stowplan_autoscaling.demand.hpa.validation import InvalidHPAError, admit
 from stowplan_scheduler.objects import DEFAULT_NAMESPACE, ObjectMeta
 from stowplan_scheduler.versions import DEFAULT_VERSION, KubernetesVersion
 

@@ -12,7 +12,7 @@ from typing import Any
 import msgspec
 
 from conformance.drivers.controllers.points import UsageSpec
-from stowplan_autoscaling.hpa.objects import HorizontalPodAutoscaler, HorizontalPodAutoscalerSpec
+from stowplan_autoscaling.demand.hpa.objects import HorizontalPodAutoscaler, HorizontalPodAutoscalerSpec
 from stowplan_scheduler.objects import PodSpec
 
 RawSeries = tuple[tuple[int | float, ...], ...]

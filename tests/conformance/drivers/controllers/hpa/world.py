@@ -10,7 +10,7 @@ from collections.abc import Sequence
 from msgspec.structs import replace
 
 from stowplan_autoscaling.cluster.pods import FAILED, FALSE, PENDING, RUNNING, SUCCEEDED, TRUE, UNKNOWN, ClusterPod
-from stowplan_autoscaling.hpa.objects import Scale
+from stowplan_autoscaling.demand.hpa.objects import Scale
 from stowplan_scheduler.objects import DEFAULT_NAMESPACE, ObjectMeta, PodSpec, PodStatus
 from stowplan_scheduler.selectors import LabelQuery
 

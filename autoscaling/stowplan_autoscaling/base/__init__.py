@@ -1,0 +1,1 @@
+"""The virtual clock, named random streams, and the parts of all output."""

@@ -1,0 +1,1 @@
+"""Cron schedules, parsed as the Go library of Kubernetes parses them."""

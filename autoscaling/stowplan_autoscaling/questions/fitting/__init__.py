@@ -1,0 +1,39 @@
+"""This package turns a snapshot and recorded history into a Simulation directory. It uses no network and no clock.
+
+files = fit(read_objects("cluster.json"), history, change, Settings())      # raises InputError
+source = write_directory("out", files)                                      # what `compare` reads
+"""
+
+from __future__ import annotations
+
+from typing import TYPE_CHECKING
+
+from stowplan_autoscaling.base.lazy import lazy_exports
+
+if TYPE_CHECKING:
+    from .directory import claim_directory, write_directory
+    from .history import History, Series, Signal
+    from .simulation import Change, Settings, fit
+    from .snapshot import read_objects
+else:
+    __getattr__ = lazy_exports(
+        __name__,
+        {
+            ".directory": "claim_directory write_directory",
+            ".history": "History Series Signal",
+            ".simulation": "Change Settings fit",
+            ".snapshot": "read_objects",
+        },
+    )
+
+__all__ = [
+    "Change",
+    "History",
+    "Series",
+    "Settings",
+    "Signal",
+    "claim_directory",
+    "fit",
+    "read_objects",
+    "write_directory",
+]

@@ -1,0 +1,1 @@
+"""Write an edit of a node group as the commands of its provider."""

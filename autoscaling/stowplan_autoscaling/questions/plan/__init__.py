@@ -1,0 +1,1 @@
+"""Drive a question: decide what to run next, and have the runs judged and worded."""

@@ -1,0 +1,1 @@
+"""This package searches the requests, HPA settings and cluster settings of a Simulation."""

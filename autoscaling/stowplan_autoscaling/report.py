@@ -1,0 +1,5 @@
+"""The report of a comparison: one HTML file to show to others."""
+
+from stowplan_autoscaling.questions.report.write import write_report
+
+__all__ = ["write_report"]

@@ -1,5 +1,0 @@
-"""This package runs a Simulation resource in its own process: `python -m stowplan_operator.simulations`.
-
-It hands a question to the driver that `stowplan plan` uses. The operator starts it
-(`handlers.simulations`) and imports only `messages`.
-"""

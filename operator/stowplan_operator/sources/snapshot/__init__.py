@@ -1,0 +1,1 @@
+"""This package reads everything that a simulation needs from a cluster, without writing to it."""
