@@ -9,9 +9,9 @@ from benchmarks.typical_cluster import MIB, MIDNIGHT, SIDECAR
 from benchmarks.typical_history import history_of, repeating
 from stowplan_autoscaling.questions.fitting import History, Series, Signal
 from stowplan_autoscaling.questions.fitting.history import multiples
+from stowplan_autoscaling.questions.fitting.levels.records import STEP, TWO_WEEKS, WEEK
+from stowplan_autoscaling.questions.fitting.lookback.records import DAY
 from stowplan_autoscaling.questions.fitting.lookback.reducing import LongHistory
-from stowplan_autoscaling.questions.plan.peak.levels import STEP, TWO_WEEKS, WEEK
-from stowplan_autoscaling.questions.tune.usage import DAY
 from stowplan_operator.sources.prometheus.lookback import HOUR, rate_step
 from stowplan_operator.sources.recording import Contents, Days, Usage, write_recording
 from stowplan_operator.sources.snapshot.writing import SnapshotResult

@@ -13,8 +13,8 @@ from collections import defaultdict
 
 import numpy as np
 
+from stowplan_autoscaling.questions.fitting.lookback.records import cpu_use, memory_use
 from stowplan_autoscaling.questions.tune.sizing import needed
-from stowplan_autoscaling.questions.tune.usage import cpu_use, memory_use
 from stowplan_autoscaling.tuning import Rules
 
 STEP, DAY, SEEN = 300, 288, 7 * 288

@@ -6,10 +6,10 @@ from collections.abc import Mapping, Sequence
 from pathlib import Path
 
 from stowplan_autoscaling.cosim.results.backtest import Backtest, BacktestCurve, BacktestFigure
+from stowplan_autoscaling.cosim.results.directory import COMPARISON_SCHEMA
 from stowplan_autoscaling.questions.judge.verdicts.statistics import BOOTSTRAP_SEED, RESAMPLES, band, paired, quantile
 from stowplan_autoscaling.questions.runs.measures.run_tables import Held, read_rows
 from stowplan_autoscaling.questions.runs.storage.comparison import (
-    SCHEMA,
     Better,
     CandidateReport,
     ChangedSetting,
@@ -125,7 +125,7 @@ def write_comparison(
     paths = dict.fromkeys(change.path for these in changes.values() for change in these)
     others = [name for name in plans if name != baseline]
     return ComparisonReport(
-        schema=SCHEMA,
+        schema=COMPARISON_SCHEMA,
         name="shop",
         is_complete=not missing,
         start="2026-03-02T00:00:00Z",

@@ -103,7 +103,7 @@ class Kernel:
         self._behind: list[Rest] = []
         """Loops with skipped rounds that they still have to redo."""
         self.before_change: Action | None = None
-        """This ends the present outlook, if there is one (`cosim.ahead`)."""
+        """This ends the present outlook, if there is one (`cosim.engine.ahead`)."""
 
     @property
     def elapsed(self) -> float:

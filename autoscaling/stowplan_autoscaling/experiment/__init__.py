@@ -4,6 +4,7 @@ plan = plan_of("simulation.yaml", seeds=5)
 report = compare(plan, "results/", LocalExecutor(jobs=2))
 """
 
+from stowplan_autoscaling.cosim.results.directory import claim
 from stowplan_autoscaling.questions.judge.plan import Plan, plan_of
 from stowplan_autoscaling.questions.plan.comparing import Failures, compare
 from stowplan_autoscaling.questions.plan.comparison import read_comparison
@@ -19,7 +20,6 @@ from stowplan_autoscaling.questions.runs.executors.executor import (
 )
 from stowplan_autoscaling.questions.runs.executors.local import LocalExecutor
 from stowplan_autoscaling.questions.runs.storage.comparison import ComparisonReport
-from stowplan_autoscaling.questions.runs.storage.directory import claim
 from stowplan_autoscaling.questions.runs.storage.writing import write_comparison
 
 __all__ = [

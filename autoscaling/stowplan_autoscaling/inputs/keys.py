@@ -77,3 +77,8 @@ class Key(NamedTuple):
     def target(self) -> dict[str, str]:
         """Return the reference to this object that a Simulation uses."""
         return {"kind": self.kind, "namespace": self.namespace, "name": self.name}
+
+
+def runs_on_every_node(workload: str) -> bool:
+    """Return whether a workload's pods come with the nodes, and so are part of a node's price."""
+    return Key.parse(workload).traits.runs_on_every_node

@@ -1,4 +1,4 @@
-"""Decide which items of two versions of a list are the same, for a diff. A merge goes by `edits.merge_keys`."""
+"""Decide which items of two versions of a list are the same, for a diff. A merge goes by `patches.merge_keys`."""
 
 from __future__ import annotations
 

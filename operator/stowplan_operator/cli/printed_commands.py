@@ -144,7 +144,7 @@ class PrintedCommands:
 
     def _may_name_kept(self, recording: Recording, command: CommandName) -> bool:
         """Return whether the kept recording has all that the command would read from the live sources."""
-        from stowplan_autoscaling.questions.plan.peak.levels import DAY, TWO_WEEKS
+        from stowplan_autoscaling.questions.fitting.levels.records import DAY, TWO_WEEKS
 
         if command == "tune":
             return recording.has_usage

@@ -17,13 +17,13 @@ import click
 
 from stowplan_autoscaling.base.text.blocks import Answer, Paragraph
 from stowplan_autoscaling.base.text.markdown import markdown
+from stowplan_autoscaling.cosim.results.directory import COMPARISON_FILE
 from stowplan_autoscaling.questions.patches.component import Components
 from stowplan_autoscaling.questions.patches.folders import PATCHES_FOLDER, UNDO_FOLDER, files_of
 from stowplan_autoscaling.questions.patches.repository.values import Merge
 from stowplan_autoscaling.questions.runs.executors.executor import ExecutorError, WorkerLostError
 from stowplan_autoscaling.questions.runs.executors.runner import Progress, RunFailedError
 from stowplan_autoscaling.questions.runs.measures.run_tables import DamagedTableError
-from stowplan_autoscaling.questions.runs.storage.comparison import COMPARISON_FILE
 from stowplan_autoscaling.questions.tune.answer import answer_of, provisional_answer
 from stowplan_autoscaling.questions.tune.containers import csv_of
 from stowplan_autoscaling.questions.tune.merge_answer import merge_answer, step_after

@@ -10,9 +10,9 @@ from typing import TYPE_CHECKING, Final, get_args
 
 from msgspec.structs import replace
 
+from stowplan_autoscaling.base.text.amounts import money, share_of
 from stowplan_autoscaling.cosim.results.releases import ONCE_REPLACED
 from stowplan_autoscaling.inputs.spec.gate_conditions import CostLimit
-from stowplan_autoscaling.questions.judge.amounts import money, share_of
 from stowplan_autoscaling.questions.judge.verdicts.candidate_outcome import candidate_outcome
 from stowplan_autoscaling.questions.judge.verdicts.outcomes import COSTS
 from stowplan_autoscaling.questions.judge.verdicts.subject import Subject

@@ -8,12 +8,12 @@ from functools import partial
 from typing import TYPE_CHECKING
 
 from stowplan_autoscaling.cosim.results.checks import CheckReport
+from stowplan_autoscaling.cosim.results.directory import claimed
 from stowplan_autoscaling.cosim.results.usual_peak import PeakCoverage
+from stowplan_autoscaling.questions.fitting.levels.records import read_levels
 from stowplan_autoscaling.questions.judge.peak_findings import PeakFindings
 from stowplan_autoscaling.questions.plan.peak.checking import PeakCheck, week_of
-from stowplan_autoscaling.questions.plan.peak.levels import read_levels
 from stowplan_autoscaling.questions.plan.peak.running import PeakRunner, PeakStoppedError
-from stowplan_autoscaling.questions.runs.storage.directory import claimed
 
 if TYPE_CHECKING:
     from stowplan_autoscaling.questions.judge.plan import Plan

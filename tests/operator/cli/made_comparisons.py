@@ -4,8 +4,8 @@ from __future__ import annotations
 
 from msgspec.structs import replace
 
+from stowplan_autoscaling.cosim.results.directory import COMPARISON_SCHEMA
 from stowplan_autoscaling.questions.runs.storage.comparison import (
-    SCHEMA,
     Band,
     CandidateReport,
     ComparisonReport,
@@ -67,7 +67,7 @@ def difference(outcome: str, *, share: float, is_indicative: bool) -> Difference
 def comparison(*candidates: CandidateReport, **fields: object) -> ComparisonReport:
     """Of two seeds."""
     made = ComparisonReport(
-        schema=SCHEMA,
+        schema=COMPARISON_SCHEMA,
         name="small",
         is_complete=True,
         start="2026-01-05T00:00:00Z",

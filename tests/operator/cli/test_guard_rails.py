@@ -12,13 +12,13 @@ from click.testing import CliRunner
 from autoscaling.cosim.engine.scenes import deployment, node
 from stowplan_autoscaling.cosim.loading.checks import totals
 from stowplan_autoscaling.cosim.loading.load import load_simulation
+from stowplan_autoscaling.cosim.results.directory import MARKER_FILE
 from stowplan_autoscaling.cosim.results.locking import locked
 from stowplan_autoscaling.experiment import read_comparison
 from stowplan_autoscaling.inputs.formats.atomic import replace_file
 from stowplan_autoscaling.inputs.formats.result_files import write_files
 from stowplan_autoscaling.questions.fitting.directory import claim_directory
 from stowplan_autoscaling.questions.report.runs import load_runs
-from stowplan_autoscaling.questions.runs.storage.directory import MARKER_FILE
 from stowplan_operator.cli import cli
 from support.simulations import small, write
 

@@ -7,12 +7,12 @@ import msgspec
 import pytest
 from click.testing import CliRunner
 
+from stowplan_autoscaling.cosim.results.directory import claim
 from stowplan_autoscaling.experiment import LocalExecutor, plan_of
 from stowplan_autoscaling.inputs import InputError
 from stowplan_autoscaling.inputs.config_maps import FORBIDDEN, SNAPSHOT
 from stowplan_autoscaling.inputs.formats.result_files import write_files
 from stowplan_autoscaling.questions.diff.effects import changes_between
-from stowplan_autoscaling.questions.runs.storage.directory import claim
 from stowplan_operator.cli import cli
 from stowplan_operator.planning import plan, prepared, statuses_of, tripped
 from support.pull_requests import CHART, CLASS, CONFIG, HPA, workload

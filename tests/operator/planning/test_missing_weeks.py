@@ -6,7 +6,7 @@ import pytest
 
 from stowplan_autoscaling.experiment import plan_of
 from stowplan_autoscaling.questions.fitting import Signal
-from stowplan_autoscaling.questions.plan.peak.levels import read_levels
+from stowplan_autoscaling.questions.fitting.levels.records import read_levels
 from stowplan_operator.planning import Inputs, prepared
 from stowplan_operator.planning.recorder import keep_recording
 from stowplan_operator.sources.prometheus import Client, PrometheusError

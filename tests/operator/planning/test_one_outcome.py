@@ -11,11 +11,11 @@ from click.testing import CliRunner
 from msgspec.structs import replace
 
 from autoscaling.cosim.engine.scenes import deployment, scene
+from stowplan_autoscaling.base.text.amounts import money
 from stowplan_autoscaling.base.text.markdown import markdown
 from stowplan_autoscaling.cosim.results.review import ObjectChange, Review
 from stowplan_autoscaling.experiment import compare, plan_of, read_comparison
 from stowplan_autoscaling.questions.answer.change_answer import answer_of, headline_of
-from stowplan_autoscaling.questions.judge.amounts import money
 from stowplan_autoscaling.questions.judge.verdicts.statistics import band, paired
 from stowplan_autoscaling.questions.plan.concluding import concluded
 from stowplan_autoscaling.questions.runs.executors.cell import folder_of

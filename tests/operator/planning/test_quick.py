@@ -8,9 +8,9 @@ import yaml
 
 from benchmarks.typical_cluster import TypicalCluster
 from benchmarks.typical_plan import served
+from stowplan_autoscaling.cosim.loading.queries.placement import Placement
 from stowplan_autoscaling.experiment import plan_of
 from stowplan_autoscaling.questions.fitting import Settings, Signal, fit, simulation
-from stowplan_autoscaling.questions.judge.pricing.placement import Placement
 from stowplan_autoscaling.questions.plan.small_run.reach import reach_of
 from stowplan_operator.planning import Inputs, quick
 from stowplan_operator.sources.recording import Contents, write_recording

@@ -10,10 +10,10 @@ import pytest
 
 from stowplan_autoscaling.questions.fitting import Signal
 from stowplan_autoscaling.questions.fitting.lookback.earlier_peaks import with_earlier_peaks
+from stowplan_autoscaling.questions.fitting.lookback.records import ContainerUse, Lookback, ResourceUse, WorkloadUse
 from stowplan_autoscaling.questions.fitting.lookback.reducing import LongHistory
 from stowplan_autoscaling.questions.plan.peak.running import PeakRun, PeakRunner
 from stowplan_autoscaling.questions.runs.executors.runner import InProcess
-from stowplan_autoscaling.questions.tune.usage import ContainerUse, Lookback, ResourceUse, WorkloadUse
 from stowplan_operator.planning import Inputs, Proposal, driver, plan, prepared, stages, tuning_input
 from stowplan_operator.sources.recording import Recording
 from support.commands import invoke

@@ -2,13 +2,17 @@
 
 from __future__ import annotations
 
-from collections.abc import Sequence
-from typing import Final
+from collections.abc import Mapping, Sequence
+from typing import TYPE_CHECKING, Final
 
+import numpy as np
 from msgspec.structs import replace
 
 from .levels import rounded
 from .report import ReportPart
+
+if TYPE_CHECKING:
+    from stowplan_autoscaling.demand.load.series import Floats
 
 UNALLOCATED: Final = "(unallocated)"
 """The row for the capacity that no pod requests."""
@@ -141,3 +145,12 @@ def _idle(amounts: Sequence[tuple[float, float | None]]) -> float | None:
     requesting = [idle for requested, idle in amounts if requested]
     known = [idle for idle in requesting or [idle for _, idle in amounts] if idle is not None]
     return rounded(sum(known)) if known or not amounts else None
+
+
+def with_unallocated(costs: Mapping[str, Sequence[float] | Floats], total: Floats) -> dict[str, tuple[float, ...]]:
+    """Return the cost curves of the namespaces, and one for the rest of the total. Together they never exceed it."""
+    allocated = sum((np.array(curve) for curve in costs.values()), np.zeros(len(total)))
+    scale = np.divide(total, allocated, out=np.ones(len(total)), where=allocated > total)
+    curves = {name: np.array(curve) * scale for name, curve in costs.items()}
+    curves[UNALLOCATED] = np.maximum(total - allocated, 0.0)
+    return {name: tuple(curve.round(2).tolist()) for name, curve in curves.items()}

@@ -5,9 +5,9 @@ from __future__ import annotations
 from collections.abc import Iterator, Sequence
 from typing import Final
 
+from stowplan_autoscaling.base.text.amounts import counted, money
 from stowplan_autoscaling.base.text.blocks import Block, Cell, Column, Paragraph, Table
 from stowplan_autoscaling.cosim.results.node_map import MapNode, MapPod
-from stowplan_autoscaling.questions.judge.amounts import counted, money
 from stowplan_autoscaling.questions.runs.storage.comparison import ComparisonReport
 
 from .nodes import stay_sentence

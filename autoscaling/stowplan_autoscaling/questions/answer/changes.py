@@ -10,10 +10,10 @@ from typing import Final
 
 from msgspec.structs import replace
 
+from stowplan_autoscaling.base.text.amounts import counted
 from stowplan_autoscaling.base.text.blocks import Cell, Column, Table
 from stowplan_autoscaling.cosim.results.review import FieldChange, ObjectChange
 from stowplan_autoscaling.inputs.spec.errors import some_of
-from stowplan_autoscaling.questions.judge.amounts import counted
 from stowplan_autoscaling.questions.runs.storage.comparison import ComparisonReport
 from stowplan_scheduler.quantity import QuantityError, parse_quantity
 

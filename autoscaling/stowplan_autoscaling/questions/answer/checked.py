@@ -7,13 +7,13 @@ from typing import Final
 
 from msgspec.structs import replace
 
+from stowplan_autoscaling.base.text.amounts import counted
 from stowplan_autoscaling.base.text.blocks import Listing
 from stowplan_autoscaling.base.text.clauses import sentence
 from stowplan_autoscaling.base.text.durations import seconds
 from stowplan_autoscaling.cosim.results.cost_choice import CostRule
 from stowplan_autoscaling.cosim.results.coverage import GapReport
 from stowplan_autoscaling.cosim.results.notes import Note, place_of
-from stowplan_autoscaling.questions.judge.amounts import counted
 from stowplan_autoscaling.questions.judge.verdicts.stated_cost import cost_by_seed, doubt_of, is_negligible
 from stowplan_autoscaling.questions.judge.verdicts.subject import Subject
 from stowplan_autoscaling.questions.runs.storage.comparison import ComparisonReport

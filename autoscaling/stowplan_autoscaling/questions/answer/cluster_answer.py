@@ -7,6 +7,7 @@ from collections.abc import Iterator, Sequence
 from dataclasses import replace
 from typing import Final, NamedTuple
 
+from stowplan_autoscaling.base.text.amounts import counted, money
 from stowplan_autoscaling.base.text.blocks import Answer, Block, Cell, FindingCard, FindingList, Listing, Paragraph
 from stowplan_autoscaling.base.text.durations import seconds
 from stowplan_autoscaling.cosim.results.findings import is_broken
@@ -16,7 +17,6 @@ from stowplan_autoscaling.cosim.results.findings.wording import brief_of, has_tr
 from stowplan_autoscaling.cosim.results.notes import GPU_SLOTS
 from stowplan_autoscaling.cosim.results.survey import surveyed_pools
 from stowplan_autoscaling.inputs.formats.amounts import HOURS_PER_MONTH
-from stowplan_autoscaling.questions.judge.amounts import counted, money
 from stowplan_autoscaling.questions.judge.idle_requests import IDLE_REQUESTS
 from stowplan_autoscaling.questions.judge.today.merging import is_urgent, one_for_each_object
 from stowplan_autoscaling.questions.runs.storage.comparison import ComparisonReport, Finding

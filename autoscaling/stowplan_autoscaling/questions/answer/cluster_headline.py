@@ -5,6 +5,7 @@ from __future__ import annotations
 from collections.abc import Sequence
 from typing import Final
 
+from stowplan_autoscaling.base.text.amounts import counted
 from stowplan_autoscaling.cosim.results.findings.causes.traits import Trait
 from stowplan_autoscaling.cosim.results.findings.templates import named
 from stowplan_autoscaling.cosim.results.findings.wording import (
@@ -15,7 +16,6 @@ from stowplan_autoscaling.cosim.results.findings.wording import (
     templates_of,
 )
 from stowplan_autoscaling.inputs.keys import Key
-from stowplan_autoscaling.questions.judge.amounts import counted
 from stowplan_autoscaling.questions.runs.storage.comparison import Finding
 
 _TWO_LINES: Final = 145

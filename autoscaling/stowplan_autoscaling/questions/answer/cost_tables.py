@@ -9,12 +9,12 @@ from typing import Final, NamedTuple
 
 from msgspec.structs import replace
 
+from stowplan_autoscaling.base.text.amounts import apportion, money, money_places
 from stowplan_autoscaling.base.text.blocks import Cell, Column, Table
 from stowplan_autoscaling.base.text.one_line import shortened
 from stowplan_autoscaling.cosim.results.allocation import UNALLOCATED, Share, split_bill, sum_of
 from stowplan_autoscaling.cosim.results.lines import text_cell
 from stowplan_autoscaling.inputs.keys import Key
-from stowplan_autoscaling.questions.judge.amounts import apportion, money, money_places
 from stowplan_autoscaling.questions.runs.measures.workload_metrics import member_names
 from stowplan_autoscaling.questions.runs.storage.comparison import CandidateReport, ComparisonReport
 

@@ -6,10 +6,11 @@ from collections import defaultdict
 from collections.abc import Mapping, Sequence
 from typing import Final
 
+from stowplan_autoscaling.base.text.amounts import amount, counted, step
 from stowplan_autoscaling.base.text.blocks import Block, Cell, Column, Paragraph, Table, Tone
 from stowplan_autoscaling.inputs.spec.errors import some_of
 from stowplan_autoscaling.inputs.spec.measures import SHARE, family_of
-from stowplan_autoscaling.questions.judge.amounts import amount, change, counted, step
+from stowplan_autoscaling.questions.judge.differences import change
 from stowplan_autoscaling.questions.runs.storage.comparison import (
     Band,
     CandidateReport,

@@ -4,9 +4,9 @@ from __future__ import annotations
 
 from typing import Final
 
+from stowplan_autoscaling.base.text.amounts import amount, counted
 from stowplan_autoscaling.inputs.keys import Key
 from stowplan_autoscaling.inputs.spec.measures import NOTABLE_WAIT
-from stowplan_autoscaling.questions.judge.amounts import amount, counted
 from stowplan_autoscaling.questions.judge.verdicts.subject import OF_JOBS, Subject
 from stowplan_autoscaling.questions.runs.storage.comparison import CandidateReport
 

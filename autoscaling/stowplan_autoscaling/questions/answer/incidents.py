@@ -4,10 +4,10 @@ from __future__ import annotations
 
 from collections.abc import Collection, Sequence
 
+from stowplan_autoscaling.base.text.amounts import counted
 from stowplan_autoscaling.base.text.durations import seconds
 from stowplan_autoscaling.cosim.results.survey import PastIncident
 from stowplan_autoscaling.inputs.keys import Key
-from stowplan_autoscaling.questions.judge.amounts import counted
 from stowplan_autoscaling.questions.judge.verdicts.subject import Subject
 from stowplan_autoscaling.questions.runs.storage.comparison import ComparisonReport, Finding
 

@@ -5,10 +5,10 @@ from __future__ import annotations
 from collections.abc import Sequence
 from typing import Final
 
+from stowplan_autoscaling.base.text.amounts import counted
 from stowplan_autoscaling.base.text.blocks import Cell, Column, Table
 from stowplan_autoscaling.base.text.durations import seconds
 from stowplan_autoscaling.inputs.spec.measures import NOTABLE_WAIT
-from stowplan_autoscaling.questions.judge.amounts import counted
 from stowplan_autoscaling.questions.runs.storage.comparison import CandidateReport
 
 _EVENTS: Final = ("podsWaited", "podsKilled", "podsRetried")

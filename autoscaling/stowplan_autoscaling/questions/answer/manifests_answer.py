@@ -5,10 +5,10 @@ from __future__ import annotations
 import shlex
 from collections.abc import Sequence
 
+from stowplan_autoscaling.base.text.amounts import counted, money
 from stowplan_autoscaling.base.text.blocks import Answer, Block, FindingList, Listing, Paragraph
 from stowplan_autoscaling.cosim.results.findings.causes.traits import Trait
 from stowplan_autoscaling.cosim.results.findings.wording import has_trait
-from stowplan_autoscaling.questions.judge.amounts import counted, money
 from stowplan_autoscaling.questions.runs.storage.comparison import ComparisonReport
 
 from . import cost_tables, parts

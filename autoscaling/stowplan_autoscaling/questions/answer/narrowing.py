@@ -4,10 +4,10 @@ from __future__ import annotations
 
 from msgspec.structs import replace
 
+from stowplan_autoscaling.base.text.amounts import money
 from stowplan_autoscaling.cosim.results.allocation import UNALLOCATED
 from stowplan_autoscaling.cosim.results.findings import chains
 from stowplan_autoscaling.inputs.spec.errors import some_of
-from stowplan_autoscaling.questions.judge.amounts import money
 from stowplan_autoscaling.questions.judge.idle_requests import IDLE_REQUESTS, idle_findings
 from stowplan_autoscaling.questions.runs.storage.comparison import CandidateReport, ComparisonReport, Finding
 

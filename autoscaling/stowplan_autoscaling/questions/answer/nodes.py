@@ -6,11 +6,11 @@ from collections import defaultdict
 from collections.abc import Collection, Iterator, Sequence
 from typing import Final, NamedTuple
 
+from stowplan_autoscaling.base.text.amounts import counted
 from stowplan_autoscaling.base.text.blocks import Cell, Column, Table, bar
 from stowplan_autoscaling.cosim.results.findings.wording import kept_because
 from stowplan_autoscaling.cosim.results.survey import NodeBlocker, NodeState, PoolSize, SurveyedNode, surveyed_pools
 from stowplan_autoscaling.inputs.spec.errors import some_of
-from stowplan_autoscaling.questions.judge.amounts import counted
 from stowplan_autoscaling.questions.runs.storage.comparison import ComparisonReport
 
 from .labels import group_names_in

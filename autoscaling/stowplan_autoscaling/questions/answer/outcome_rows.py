@@ -6,10 +6,10 @@ from collections import Counter
 from collections.abc import Collection, Sequence
 from typing import Final, NamedTuple
 
+from stowplan_autoscaling.base.text.amounts import amount
 from stowplan_autoscaling.base.text.blocks import Cell, Column, Table
 from stowplan_autoscaling.base.text.durations import seconds
 from stowplan_autoscaling.inputs.spec.measures import MESSAGE_WAIT, split_metric
-from stowplan_autoscaling.questions.judge.amounts import amount
 from stowplan_autoscaling.questions.judge.verdicts.moved_outcomes import MovedOutcome, moved_outcomes
 from stowplan_autoscaling.questions.judge.verdicts.subject import Subject
 

@@ -10,6 +10,7 @@ from math import ceil
 from statistics import median
 from typing import Final
 
+from stowplan_autoscaling.base.text.amounts import amount, counted, money, percent, share_of
 from stowplan_autoscaling.base.text.blocks import Cell, Column, Paragraph, Table, Tone
 from stowplan_autoscaling.base.text.clauses import sentence
 from stowplan_autoscaling.base.text.durations import seconds
@@ -18,8 +19,8 @@ from stowplan_autoscaling.cosim.results.coverage import ChangeCoverage, Coverage
 from stowplan_autoscaling.inputs.keys import Key
 from stowplan_autoscaling.inputs.spec.errors import some_of
 from stowplan_autoscaling.inputs.spec.measures import family_of, split_metric
-from stowplan_autoscaling.questions.judge.amounts import amount, change, counted, money, percent, share_of
 from stowplan_autoscaling.questions.judge.confidence.differences import describe_difference
+from stowplan_autoscaling.questions.judge.differences import change
 from stowplan_autoscaling.questions.judge.verdicts.candidate_outcome import POOR_BACKTEST, candidate_outcome, is_poor
 from stowplan_autoscaling.questions.judge.verdicts.outcomes import HARMS
 from stowplan_autoscaling.questions.judge.verdicts.stated_cost import SAME_COST, cost_by_seed

@@ -8,6 +8,7 @@ from typing import Final, NamedTuple
 
 from msgspec.structs import replace
 
+from stowplan_autoscaling.base.text.amounts import counted, money, share_of
 from stowplan_autoscaling.base.text.blocks import Block, Cell, Listing, Paragraph
 from stowplan_autoscaling.base.text.clauses import sentence
 from stowplan_autoscaling.cosim.results.backtest import BacktestFigure
@@ -15,7 +16,6 @@ from stowplan_autoscaling.cosim.results.undo import CONFLICT_GAP, UndoReport
 from stowplan_autoscaling.inputs.formats.amounts import HOURS_PER_MONTH
 from stowplan_autoscaling.inputs.spec.errors import some_of
 from stowplan_autoscaling.inputs.spec.gap_codes import GAP_CODES
-from stowplan_autoscaling.questions.judge.amounts import counted, money, share_of
 from stowplan_autoscaling.questions.judge.verdicts.case import LEAST_SAVING
 from stowplan_autoscaling.questions.judge.verdicts.needed_checks import why_unknown
 from stowplan_autoscaling.questions.judge.verdicts.statistics import Weight, weigh

@@ -2,9 +2,9 @@
 
 from __future__ import annotations
 
+from stowplan_autoscaling.base.text.amounts import counted, money
 from stowplan_autoscaling.cosim.results.usual_peak import history_length
 from stowplan_autoscaling.inputs.keys import Key
-from stowplan_autoscaling.questions.judge.amounts import counted, money
 from stowplan_autoscaling.questions.runs.storage.comparison import ComparisonReport
 
 

@@ -4,12 +4,12 @@ from __future__ import annotations
 
 from typing import Final
 
+from stowplan_autoscaling.base.text.amounts import amount, counted
 from stowplan_autoscaling.base.text.durations import seconds
 from stowplan_autoscaling.cosim.results.review import StaticFinding
 from stowplan_autoscaling.inputs.ecosystem.workload_kinds import simulated_kind
 from stowplan_autoscaling.inputs.keys import LONG_RUNNING, Key
 from stowplan_autoscaling.inputs.spec.measures import family_of
-from stowplan_autoscaling.questions.judge.amounts import amount, counted
 from stowplan_autoscaling.questions.judge.verdicts.outcomes import NOT_RUNNING
 from stowplan_autoscaling.questions.judge.verdicts.side_effects import is_about_cost, rulings_to_list
 from stowplan_autoscaling.questions.runs.storage.comparison import ComparisonReport, Ruling

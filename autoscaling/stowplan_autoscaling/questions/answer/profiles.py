@@ -6,8 +6,8 @@ from typing import Final
 
 from msgspec.structs import replace
 
+from stowplan_autoscaling.base.text.amounts import counted, money, share_of
 from stowplan_autoscaling.cosim.results.releases import ONCE_REPLACED, AfterReleases, ReleasedState
-from stowplan_autoscaling.questions.judge.amounts import counted, money, share_of
 from stowplan_autoscaling.questions.judge.verdicts.needed_checks import why_unknown
 from stowplan_autoscaling.questions.judge.verdicts.stated_cost import deciding_releases
 from stowplan_autoscaling.questions.runs.storage.comparison import CandidateReport, ComparisonReport, Difference

@@ -5,8 +5,8 @@ from __future__ import annotations
 from collections.abc import Iterable, Iterator, Mapping
 from typing import TYPE_CHECKING, Final
 
+from stowplan_autoscaling.base.text.amounts import counted, percent
 from stowplan_autoscaling.questions.diff.restarts import restarts_between
-from stowplan_autoscaling.questions.judge.amounts import counted, percent
 from stowplan_autoscaling.questions.runs.executors.cell import Cell
 
 if TYPE_CHECKING:

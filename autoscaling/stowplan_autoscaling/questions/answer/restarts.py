@@ -4,8 +4,8 @@ from __future__ import annotations
 
 from typing import Final
 
+from stowplan_autoscaling.base.text.amounts import money
 from stowplan_autoscaling.inputs.spec.errors import some_of
-from stowplan_autoscaling.questions.judge.amounts import money
 from stowplan_autoscaling.questions.judge.verdicts.statistics import Sample, Weight, weigh
 from stowplan_autoscaling.questions.judge.verdicts.subject import Subject
 from stowplan_autoscaling.questions.runs.storage.comparison import Control

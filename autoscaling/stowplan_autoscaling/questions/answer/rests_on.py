@@ -5,11 +5,11 @@ from __future__ import annotations
 from collections.abc import Collection, Sequence
 from typing import Final
 
+from stowplan_autoscaling.base.text.amounts import counted
 from stowplan_autoscaling.base.text.clauses import sentence
 from stowplan_autoscaling.cosim.results.checks import CheckReport
 from stowplan_autoscaling.cosim.results.usual_peak import ReplayedPeak, day_and_time, history_length
 from stowplan_autoscaling.inputs.keys import Key
-from stowplan_autoscaling.questions.judge.amounts import counted
 from stowplan_autoscaling.questions.judge.verdicts.candidate_outcome import candidate_outcome
 from stowplan_autoscaling.questions.judge.verdicts.subject import Subject
 from stowplan_autoscaling.questions.runs.storage.comparison import ComparisonReport

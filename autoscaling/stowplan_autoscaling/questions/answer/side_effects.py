@@ -5,10 +5,10 @@ from __future__ import annotations
 from collections.abc import Mapping
 from typing import Final, NamedTuple
 
+from stowplan_autoscaling.base.text.amounts import counted, money
 from stowplan_autoscaling.base.text.clauses import sentence
 from stowplan_autoscaling.inputs.spec.errors import some_of
 from stowplan_autoscaling.inputs.spec.measures import family_of
-from stowplan_autoscaling.questions.judge.amounts import counted, money
 from stowplan_autoscaling.questions.judge.verdicts.candidate_outcome import candidate_outcome
 from stowplan_autoscaling.questions.judge.verdicts.side_effects import rulings_to_list
 from stowplan_autoscaling.questions.judge.verdicts.subject import Subject

@@ -7,13 +7,13 @@ from dataclasses import replace
 from math import isclose
 from typing import Final
 
+from stowplan_autoscaling.base.text.amounts import money, percent, share_of
 from stowplan_autoscaling.base.text.blocks import Block, Cell, Column, Paragraph, Table
 from stowplan_autoscaling.base.text.clauses import capitalized
 from stowplan_autoscaling.cosim.results.releases import AfterReleases
 from stowplan_autoscaling.inputs.formats.amounts import HOURS_PER_MONTH
 from stowplan_autoscaling.inputs.keys import Key
 from stowplan_autoscaling.inputs.spec.errors import some_of
-from stowplan_autoscaling.questions.judge.amounts import money, percent, share_of
 from stowplan_autoscaling.questions.judge.verdicts.stated_cost import deciding_releases, is_negligible
 from stowplan_autoscaling.questions.judge.verdicts.subject import Subject
 from stowplan_autoscaling.questions.runs.measures.workload_metrics import member_names

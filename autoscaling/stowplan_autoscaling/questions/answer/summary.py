@@ -8,11 +8,12 @@ from typing import Final
 
 from msgspec.structs import replace
 
+from stowplan_autoscaling.base.text.amounts import amount, counted, money, share_of
 from stowplan_autoscaling.base.text.clauses import sentence
 from stowplan_autoscaling.base.text.terms import Term
 from stowplan_autoscaling.inputs.spec.errors import some_of
 from stowplan_autoscaling.inputs.spec.measures import family_of
-from stowplan_autoscaling.questions.judge.amounts import against, amount, counted, money, share_of
+from stowplan_autoscaling.questions.judge.differences import against
 from stowplan_autoscaling.questions.judge.verdicts.case import LEAST_SAVING
 from stowplan_autoscaling.questions.judge.verdicts.outcomes import COSTS, FOOTPRINT
 from stowplan_autoscaling.questions.judge.verdicts.ranking import (

@@ -5,11 +5,11 @@ from __future__ import annotations
 from math import isclose
 from typing import Final
 
+from stowplan_autoscaling.base.text.amounts import counted, money
 from stowplan_autoscaling.base.text.blocks import Paragraph
 from stowplan_autoscaling.base.text.durations import seconds
 from stowplan_autoscaling.inputs.formats.amounts import HOURS_PER_MONTH
 from stowplan_autoscaling.inputs.spec.errors import some_of
-from stowplan_autoscaling.questions.judge.amounts import counted, money
 from stowplan_autoscaling.questions.runs.storage.comparison import CandidateReport, ComparisonReport
 
 from . import parts

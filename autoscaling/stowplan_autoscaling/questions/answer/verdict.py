@@ -7,6 +7,7 @@ from enum import Enum
 from math import inf
 from typing import Final, NamedTuple
 
+from stowplan_autoscaling.base.text.amounts import counted, money, share_of
 from stowplan_autoscaling.base.text.blocks import Cell, Paragraph
 from stowplan_autoscaling.base.text.clauses import sentence
 from stowplan_autoscaling.cosim.results.findings.templates import named
@@ -16,7 +17,6 @@ from stowplan_autoscaling.inputs.keys import BATCH, Key
 from stowplan_autoscaling.inputs.spec.errors import some_of
 from stowplan_autoscaling.inputs.spec.gap_codes import GAP_CODES
 from stowplan_autoscaling.inputs.spec.measures import family_of
-from stowplan_autoscaling.questions.judge.amounts import counted, money, share_of
 from stowplan_autoscaling.questions.judge.checks.failures import check_prediction
 from stowplan_autoscaling.questions.judge.verdicts.candidate_outcome import (
     candidate_outcome,

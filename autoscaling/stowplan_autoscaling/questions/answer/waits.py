@@ -4,10 +4,10 @@ from __future__ import annotations
 
 from typing import Final
 
+from stowplan_autoscaling.base.text.amounts import counted
 from stowplan_autoscaling.base.text.blocks import Listing, Table
 from stowplan_autoscaling.base.text.durations import seconds
 from stowplan_autoscaling.inputs.keys import Key
-from stowplan_autoscaling.questions.judge.amounts import counted
 from stowplan_autoscaling.questions.runs.storage.comparison import (
     CandidateReport,
     ComparisonReport,

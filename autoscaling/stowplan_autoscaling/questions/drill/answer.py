@@ -8,6 +8,7 @@ from typing import Final
 from msgspec.structs import replace
 
 from stowplan_autoscaling.base.kernel import SECOND
+from stowplan_autoscaling.base.text.amounts import counted
 from stowplan_autoscaling.base.text.blocks import (
     Answer,
     Block,
@@ -29,7 +30,6 @@ from stowplan_autoscaling.inputs.ecosystem.real_names import RealNames
 from stowplan_autoscaling.inputs.spec.option_terms import WRITTEN_NAME
 from stowplan_autoscaling.questions.answer.finding_cards import finding_card
 from stowplan_autoscaling.questions.answer.harm_cards import gap_card
-from stowplan_autoscaling.questions.judge.amounts import counted
 from stowplan_autoscaling.questions.judge.verdicts.fault_rules import SEVERITY
 from stowplan_scheduler.timestamps import parse_time
 

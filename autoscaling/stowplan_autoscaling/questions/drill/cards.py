@@ -7,6 +7,7 @@ from collections.abc import Sequence
 from dataclasses import replace
 from typing import Final
 
+from stowplan_autoscaling.base.text.amounts import counted, money
 from stowplan_autoscaling.base.text.blocks import FindingCard, LabelledLine
 from stowplan_autoscaling.base.text.clauses import sentence
 from stowplan_autoscaling.base.text.durations import seconds
@@ -16,7 +17,6 @@ from stowplan_autoscaling.cosim.results.findings.wording import has_trait
 from stowplan_autoscaling.cosim.results.report import Finding
 from stowplan_autoscaling.inputs.spec.errors import some_of
 from stowplan_autoscaling.questions.answer.finding_cards import finding_card, untried_line
-from stowplan_autoscaling.questions.judge.amounts import counted, money
 from stowplan_autoscaling.questions.judge.verdicts.fault_rules import SEVERITY
 
 from .result import DrillReport, DrillResult, Fix

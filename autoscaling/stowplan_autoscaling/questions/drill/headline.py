@@ -5,13 +5,13 @@ from __future__ import annotations
 from collections.abc import Collection, Sequence
 from typing import Final
 
+from stowplan_autoscaling.base.text.amounts import counted
 from stowplan_autoscaling.base.text.clauses import sentence
 from stowplan_autoscaling.base.text.durations import seconds
 from stowplan_autoscaling.cosim.results.findings.causes.traits import Trait
 from stowplan_autoscaling.cosim.results.findings.wording import has_trait
 from stowplan_autoscaling.cosim.results.report import WorkloadHarm
 from stowplan_autoscaling.inputs.spec.errors import some_of
-from stowplan_autoscaling.questions.judge.amounts import counted
 from stowplan_autoscaling.questions.judge.checks.failures import check_prediction
 from stowplan_autoscaling.questions.judge.verdicts.fault_rules import SEVERITY
 

@@ -24,6 +24,7 @@ from stowplan_autoscaling.inputs.spec.run import DRILLS
 from stowplan_autoscaling.inputs.spec.selection import NODE_PREFIX, check_selection, named
 from stowplan_autoscaling.questions.diff.effects import changes_between
 from stowplan_autoscaling.questions.diff.filters import against
+from stowplan_autoscaling.questions.fitting.levels.records import read_levels
 from stowplan_autoscaling.questions.judge.checks.change_checks import check_change
 from stowplan_autoscaling.questions.judge.checks.checked import Checked
 from stowplan_autoscaling.questions.judge.checks.rebuilt import rebuilt_misplacements
@@ -31,7 +32,6 @@ from stowplan_autoscaling.questions.judge.confidence.assumptions import assumed_
 from stowplan_autoscaling.questions.judge.confidence.coverage import report_of
 from stowplan_autoscaling.questions.judge.verdicts.fault_rules import SEVERITY
 from stowplan_autoscaling.questions.plan.peak.checking import history_notes
-from stowplan_autoscaling.questions.plan.peak.levels import read_levels
 from stowplan_autoscaling.questions.plan.peak.unreplayed import single_peak_notes
 from stowplan_scheduler.timestamps import format_time
 

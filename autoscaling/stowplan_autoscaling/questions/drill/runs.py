@@ -16,6 +16,7 @@ from stowplan_autoscaling.cosim.engine.run import SettledDrill
 from stowplan_autoscaling.cosim.loading.drill_faults import with_fault
 from stowplan_autoscaling.cosim.loading.load import LoadedSimulation, load_simulation
 from stowplan_autoscaling.cosim.loading.schedulers.credentials import without_credentials
+from stowplan_autoscaling.cosim.results.directory import RUNS_FOLDER
 from stowplan_autoscaling.cosim.results.folder import read_summary
 from stowplan_autoscaling.cosim.results.recorder import UnfinishedError
 from stowplan_autoscaling.cosim.results.report import Misplacement, Recovery
@@ -28,7 +29,6 @@ from stowplan_autoscaling.questions.runs.executors.executor import Done, Executo
 from stowplan_autoscaling.questions.runs.executors.forking import CAN_FORK
 from stowplan_autoscaling.questions.runs.executors.local import LocalExecutor
 from stowplan_autoscaling.questions.runs.executors.runner import InProcess, Progress, RunFailedError, Runner
-from stowplan_autoscaling.questions.runs.storage.comparison import RUNS_FOLDER
 from stowplan_autoscaling.questions.tune.document import relocated
 
 from .forks import Forks

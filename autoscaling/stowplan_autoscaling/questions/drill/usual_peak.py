@@ -11,12 +11,12 @@ import msgspec
 
 from stowplan_autoscaling.base.kernel import SECOND
 from stowplan_autoscaling.cosim.loading.manifests import Files
+from stowplan_autoscaling.cosim.results.directory import claimed
 from stowplan_autoscaling.inputs.formats.result_files import write_result
 from stowplan_autoscaling.inputs.spec.timeline import RunPod, TimelineFile
 from stowplan_autoscaling.questions.judge.capacity.scaling import Scaling
 from stowplan_autoscaling.questions.plan.peak.choosing import cpu_peaks
 from stowplan_autoscaling.questions.plan.peak.lending import Lending
-from stowplan_autoscaling.questions.runs.storage.directory import claimed
 from stowplan_scheduler.timestamps import format_time
 
 from .peak import cores_by_minute
@@ -24,7 +24,7 @@ from .runs import DRILLS_FOLDER
 
 if TYPE_CHECKING:
     from stowplan_autoscaling.cosim.loading.load import LoadedSimulation
-    from stowplan_autoscaling.questions.plan.peak.levels import Levels
+    from stowplan_autoscaling.questions.fitting.levels.records import Levels
 
 
 def lending_for_drills(levels: Levels, today: LoadedSimulation) -> Lending | None:

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Iterator, Mapping, Sequence
 
+from stowplan_autoscaling.base.text.amounts import counted, money
 from stowplan_autoscaling.base.text.durations import seconds
 from stowplan_autoscaling.base.text.terms import Term
 from stowplan_autoscaling.cosim.results.findings.causes.traits import Trait
@@ -12,7 +13,6 @@ from stowplan_autoscaling.cosim.results.notes import Note, note
 from stowplan_autoscaling.cosim.results.report import Recovery, WorkloadHarm
 from stowplan_autoscaling.inputs.needs import Need
 from stowplan_autoscaling.inputs.spec.errors import some_of
-from stowplan_autoscaling.questions.judge.amounts import counted, money
 
 from .result import DRAIN, DrillResult
 

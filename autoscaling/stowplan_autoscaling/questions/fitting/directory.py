@@ -8,10 +8,10 @@ from contextlib import suppress
 from pathlib import Path
 from typing import Final
 
+from stowplan_autoscaling.cosim.results.directory import claimed
 from stowplan_autoscaling.inputs.errors import InputError
 from stowplan_autoscaling.inputs.formats.atomic import replace_file
 from stowplan_autoscaling.inputs.formats.result_files import ResultFiles, has_contents, inputs_in, write_result
-from stowplan_autoscaling.questions.runs.storage.directory import claimed
 
 from .output import DATA
 
@@ -104,7 +104,7 @@ def write_simulation(folder: Path, contents: bytes) -> None:
 def _mask(path: Path) -> None:
     """Mask the credentials of a Simulation's profiles, and keep the rest of its text. Raises OSError."""
     from stowplan_autoscaling.cosim.loading.schedulers.credentials import masked_simulation
-    from stowplan_autoscaling.questions.patches.yaml_text import YamlText
+    from stowplan_autoscaling.inputs.formats.yaml_text import YamlText
 
     # In a file that is no YAML any more, no credential can be told from the user's edits.
     with suppress(InputError):

@@ -15,11 +15,8 @@ import numpy as np
 
 from stowplan_autoscaling.base.text.reader_role import BIND_READER_ROLE
 from stowplan_autoscaling.base.text.terms import simulation_terms
-from stowplan_autoscaling.cosim.engine.diagnosis.snapshot_map import snapshot_map
-from stowplan_autoscaling.cosim.engine.diagnosis.survey import started_cluster
 from stowplan_autoscaling.cosim.loading.demand.recording import COST, NODES, POOL_NODES, SECONDS
 from stowplan_autoscaling.cosim.loading.dumps.rebuilding import LACKING
-from stowplan_autoscaling.cosim.loading.dumps.taken_at import taken_at
 from stowplan_autoscaling.cosim.loading.dumps.workers import with_workers_apart
 from stowplan_autoscaling.cosim.loading.load import LoadedSimulation, load_simulation
 from stowplan_autoscaling.cosim.loading.manager_flags import manager_settings
@@ -31,16 +28,10 @@ from stowplan_autoscaling.cosim.loading.schedulers.credentials import withheld
 from stowplan_autoscaling.cosim.loading.schedulers.running import snapshot_data
 from stowplan_autoscaling.cosim.loading.schema.kinds import is_event
 from stowplan_autoscaling.cosim.results.ledger import LEDGER_FILE
-from stowplan_autoscaling.cosim.results.node_map import NODE_MAP_FILE
 from stowplan_autoscaling.cosim.results.quotes import MESSAGES_FILE
 from stowplan_autoscaling.cosim.results.survey import (
     INCIDENTS_FILE,
     JOB_NODES_FILE,
-    PAST_FILE,
-    POOL_SIZES_FILE,
-    STARTED_FILE,
-    SURVEY_FILE,
-    SYMPTOMS_FILE,
 )
 from stowplan_autoscaling.inputs.config_maps import FORBIDDEN, HPA_SYNC_PERIOD
 from stowplan_autoscaling.inputs.errors import InputError
@@ -53,10 +44,6 @@ from stowplan_autoscaling.inputs.spec.option_terms import WRITTEN_NAME
 from stowplan_autoscaling.inputs.spec.recording import Gap
 from stowplan_autoscaling.inputs.spec.simulation import API_VERSION, KIND
 from stowplan_autoscaling.inputs.spec.values import parse_duration
-from stowplan_autoscaling.questions.judge.today.detectors import dump_findings
-from stowplan_autoscaling.questions.judge.today.pool_sizes import pool_sizes
-from stowplan_autoscaling.questions.judge.today.started import read_cluster
-from stowplan_autoscaling.questions.plan.peak.levels import LEVELS_FILE
 from stowplan_autoscaling.supply.pools import INSTANCE_TYPE_LABEL
 
 from .assumed_load import are_manifests_alone, manifests_spec
@@ -71,7 +58,8 @@ from .jobs.one_off_pods import OneOffPods, frozen_pods
 from .jobs.pod_runs import pod_runs
 from .kept import Fit, KeptFit
 from .ledger.billing import ledger_of
-from .levels import Weeks, levels_of, without_usual_rises
+from .levels.records import LEVELS_FILE
+from .levels.reducing import Weeks, levels_of, without_usual_rises
 from .migration.candidate import CLUSTER_FILE, migrated
 from .new_scalings import NewScalings
 from .nodes.counts import RecordedNode, node_ends, nodes_at_start, recorded_cost, recorded_nodes
@@ -91,10 +79,7 @@ from .quality.trust import check_history, trimmed
 from .queues.workers import Workers
 from .snapshot import Object, Owners, dig, files_with, key_of
 from .survey.job_nodes import JobNodes
-from .survey.last_usage import with_last_usage
-from .survey.other_schedulers import with_other_schedulers
-from .survey.past import past_findings, past_incidents
-from .survey.symptoms import dump_of
+from .survey.past import past_incidents
 from .timeline.clock import PRESENT_LOAD_SECONDS, clock_spec, cron_clock_spec
 from .timeline.edits import edits, todays_replicas
 from .timeline.evidence import lost_evidence
@@ -111,10 +96,9 @@ from .usage.startups import SANDBOX, kubelet_spec, recorded_starts
 from .workloads import Workload, workloads_of
 
 if TYPE_CHECKING:
-    from stowplan_autoscaling.cosim.results.report import Finding
+    from stowplan_autoscaling.cosim.results.quotes import ClusterMessage
     from stowplan_autoscaling.cosim.results.review import ObjectChange
     from stowplan_autoscaling.inputs.spec.timeline import Change as Recorded
-    from stowplan_autoscaling.questions.judge.today.dump import Dump
     from stowplan_scheduler.framework.handle import PluginFactory
 
     from .new_metrics import NewMetric
@@ -249,20 +233,40 @@ class Settings:
     """If set, the directory also has the levels from which the usual peak is found."""
 
 
+@dataclass(frozen=True, slots=True, kw_only=True)
+class Reading:
+    """A Reading is a snapshot that is ready to be fitted. The survey of today's cluster begins with it too."""
+
+    objects: Sequence[Object]
+    """The objects have the change's descriptions, and no Events. What the Events say is in `messages`."""
+    history: History | None
+    change: Change | None
+    settings: Settings
+    messages: Sequence[ClusterMessage]
+    spec: dict[str, Any]
+    """This is the spec of the snapshot alone. Its files and warnings are in `out`."""
+    out: Output
+    load: Callable[[], LoadedSimulation]
+    """The first call loads that spec. A fit that is reused may never need it."""
+
+
 def fit(
+    objects: Sequence[Object], history: History | None, change: Change | None, settings: Settings
+) -> dict[str, bytes]:
+    """Return a Simulation's files by path, without the survey of what is wrong today. Raises InputError."""
+    return fit_reading(read_snapshot(objects, history, change, settings))
+
+
+def read_snapshot(
     objects: Sequence[Object],
     history: History | None,
     change: Change | None,
     settings: Settings,
-    report: Callable[[str, int, int], None] = lambda *_: None,
-    *,
-    kept: KeptFit | None = None,
     snapshots: LastSnapshot | None = None,
-) -> dict[str, bytes]:
-    """Return a Simulation's files by path. Without history, the load is the snapshot's. Raises InputError.
+) -> Reading:
+    """Return a snapshot as the fit reads it. With `snapshots`, an earlier fit's snapshot is reused. Raises InputError.
 
     The objects are copied as they are, secrets included. `stowplan_operator.planning.prepared` redacts them first.
-    With `kept`, an earlier fit of the same history is reused. With `snapshots`, so is an earlier fit's snapshot.
     """
     out = Output()
     out.inherit(settings.warnings, settings.gaps)
@@ -276,17 +280,33 @@ def fit(
     # Events change by the minute, and no run reads them.
     objects = [value for value in objects if not is_event(value)]
     spec = snapshot_spec(objects, history, settings, out)
-    report("reading the snapshot", 0, 0)
-    snapshot = cache(partial((snapshots or LastSnapshot()).load, spec, dict(out.files), settings))
-    survey = {MESSAGES_FILE: msgspec.json.encode(messages)} if messages else {}
-    dump = dump_of(objects, history, messages)
-    if symptoms := dump_findings(dump):
-        survey[SYMPTOMS_FILE] = msgspec.json.encode(symptoms)
-    if settings.surveys_nodes and change is None:
-        survey[POOL_SIZES_FILE] = msgspec.json.encode(pool_sizes(snapshot()))
-        survey |= _surveyed(objects, history, snapshot(), settings, dump, symptoms)
-        if history and (past := list(past_findings(objects, history, snapshot(), dump.now))):
-            survey[PAST_FILE] = msgspec.json.encode(past)
+    return Reading(
+        objects=objects,
+        history=history,
+        change=change,
+        settings=settings,
+        messages=messages,
+        spec=spec,
+        out=out,
+        load=cache(partial((snapshots or LastSnapshot()).load, spec, dict(out.files), settings)),
+    )
+
+
+def fit_reading(
+    reading: Reading, report: Callable[[str, int, int], None] = lambda *_: None, kept: KeptFit | None = None
+) -> dict[str, bytes]:
+    """Return a Simulation's files by path. Without history, the load is the snapshot's. Raises InputError.
+
+    With `kept`, an earlier fit of the same history is reused. The fit adds to `reading.out`, so fit a Reading once.
+    """
+    objects = reading.objects
+    history = reading.history
+    change = reading.change
+    settings = reading.settings
+    spec = reading.spec
+    out = reading.out
+    snapshot = reading.load
+    survey = {MESSAGES_FILE: msgspec.json.encode(reading.messages)} if reading.messages else {}
     if history and (incidents := past_incidents(objects, history, snapshot())):
         survey[INCIDENTS_FILE] = msgspec.json.encode(incidents)
     if history is None or settings.keeps_load:
@@ -323,23 +343,6 @@ def fit(
         survey[LEVELS_FILE] = msgspec.msgpack.encode(levels)
         fitted = fitted._replace(spec=without_usual_rises(fitted.spec, levels))
     return survey | _with_question(fitted, change, settings, snapshot)
-
-
-def _surveyed(
-    objects: Sequence[Object],
-    history: History | None,
-    snapshot: LoadedSimulation,
-    settings: Settings,
-    dump: Dump,
-    symptoms: Sequence[Finding],
-) -> dict[str, bytes]:
-    """Return the files that say which pods each node of the snapshot has, what keeps it, and what else is found."""
-    cluster = started_cluster(snapshot, taken_at(objects) or snapshot.spec.start)
-    node_map = with_last_usage(snapshot_map(cluster, settings.asked_pods), objects, history)
-    node_map = with_other_schedulers(node_map, objects)
-    nodes, started = read_cluster(cluster, node_map, dump, symptoms)
-    parts = {NODE_MAP_FILE: node_map, SURVEY_FILE: nodes, STARTED_FILE: started}
-    return {path: msgspec.json.encode(part) for path, part in parts.items()}
 
 
 def snapshot_spec(

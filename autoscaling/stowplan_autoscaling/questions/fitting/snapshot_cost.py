@@ -4,13 +4,13 @@ from __future__ import annotations
 
 from collections.abc import Sequence
 
+from stowplan_autoscaling.base.text.amounts import counted, money
 from stowplan_autoscaling.cosim.engine.diagnosis.kept_nodes import HOURS_A_MONTH
 from stowplan_autoscaling.cosim.loading.owners import at
 from stowplan_autoscaling.cosim.loading.pool_objects import is_pool_kind
 from stowplan_autoscaling.cosim.loading.queries.node_prices import initial_rate, priced_nodes
 from stowplan_autoscaling.inputs.ecosystem.clouds.aws import FARGATE
 from stowplan_autoscaling.inputs.errors import InputError
-from stowplan_autoscaling.questions.judge.amounts import counted, money
 
 from .history import History
 from .output import Output

@@ -21,13 +21,13 @@ from stowplan_autoscaling.cosim.edits.edit import Object
 from stowplan_autoscaling.cosim.loading.changed_fields import is_lower
 from stowplan_autoscaling.cosim.loading.owners import at
 from stowplan_autoscaling.inputs.errors import InputError
+from stowplan_autoscaling.inputs.formats.yaml_text import NotEditableError, YamlText
 from stowplan_autoscaling.inputs.formats.yaml_writer import dumped
 from stowplan_autoscaling.inputs.keys import Key
 
 from .component import HEADER, KUSTOMIZATION, UNPATCHED, commented
 from .patch_sums import overrides, slots_of, sum_of
 from .targets import MARKS, add_marked, is_mark, object_of
-from .yaml_text import NotEditableError, YamlText
 
 MERGED_FILE: Final = ".stowplan-merged"
 """The advised values of each object and a digest of its last advice, which tell a user's edit from advice."""

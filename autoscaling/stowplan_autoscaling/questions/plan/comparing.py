@@ -6,11 +6,12 @@ from collections.abc import Callable, Iterator, Sequence
 from contextlib import closing
 from pathlib import Path
 
+from stowplan_autoscaling.base.text.amounts import counted
+from stowplan_autoscaling.cosim.results.directory import COMPARISON_FILE, claimed
 from stowplan_autoscaling.inputs.formats.result_files import remove_results
 from stowplan_autoscaling.inputs.spec.errors import some_of
 from stowplan_autoscaling.questions.answer.parts import poor_replay
 from stowplan_autoscaling.questions.answer.provisional import first_figures
-from stowplan_autoscaling.questions.judge.amounts import counted
 from stowplan_autoscaling.questions.judge.confidence.backtest import backtest_of
 from stowplan_autoscaling.questions.judge.plan import BACKTEST, Plan
 from stowplan_autoscaling.questions.runs.executors.cell import COMPLETE, FAILED, Cell, folder_of
@@ -19,8 +20,7 @@ from stowplan_autoscaling.questions.runs.executors.local import queue_of, queued
 from stowplan_autoscaling.questions.runs.executors.run_queue import Run, runs_of
 from stowplan_autoscaling.questions.runs.executors.runner import Progress, Runner
 from stowplan_autoscaling.questions.runs.measuring import Measures
-from stowplan_autoscaling.questions.runs.storage.comparison import COMPARISON_FILE, ComparisonReport, Ruling
-from stowplan_autoscaling.questions.runs.storage.directory import claimed
+from stowplan_autoscaling.questions.runs.storage.comparison import ComparisonReport, Ruling
 from stowplan_autoscaling.questions.runs.storage.writing import write_comparison
 
 from .concluding import concluded

@@ -8,13 +8,13 @@ from typing import TYPE_CHECKING
 
 import msgspec
 
+from stowplan_autoscaling.base.text.amounts import counted, money
+from stowplan_autoscaling.cosim.loading.queries.placement import Placement
 from stowplan_autoscaling.cosim.results.ledger import read_ledger
 from stowplan_autoscaling.cosim.results.levels import rounded
 from stowplan_autoscaling.cosim.results.recorder import UnfinishedError
 from stowplan_autoscaling.cosim.results.survey import read_survey, surveyed_pools
 from stowplan_autoscaling.inputs.formats.amounts import HOURS_PER_MONTH
-from stowplan_autoscaling.questions.judge.amounts import counted, money
-from stowplan_autoscaling.questions.judge.pricing.placement import Placement
 from stowplan_autoscaling.questions.judge.pricing.recorded import RecordedCluster
 from stowplan_autoscaling.questions.judge.today.short_run import Suspects, as_prediction
 from stowplan_autoscaling.questions.runs.executors.runner import RunFailedError

@@ -13,6 +13,7 @@ from stowplan_autoscaling.base.text.durations import seconds
 from stowplan_autoscaling.inputs.ecosystem.real_names import RealNames
 from stowplan_autoscaling.inputs.keys import Key
 from stowplan_autoscaling.questions.answer.patch_texts import read_patches
+from stowplan_autoscaling.questions.fitting.lookback.records import Curve
 from stowplan_autoscaling.questions.patches.folders import PATCHES_FOLDER
 from stowplan_autoscaling.questions.tune.answer import CONTAINER, answer_of
 from stowplan_autoscaling.questions.tune.curves import Replicas, WorkloadCurves, read_curves
@@ -20,7 +21,6 @@ from stowplan_autoscaling.questions.tune.result import ContainerAdvice, Resource
 from stowplan_autoscaling.questions.tune.rules import CPU, MEMORY
 from stowplan_autoscaling.questions.tune.settings import quantity
 from stowplan_autoscaling.questions.tune.shares import SHARE_TITLE, SavingShares
-from stowplan_autoscaling.questions.tune.usage import Curve
 
 from . import palette
 from .answer import Picture, answer_section

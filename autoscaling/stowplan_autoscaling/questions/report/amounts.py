@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Sequence
 from typing import Final
 
-from stowplan_autoscaling.questions.judge import amounts as wording
+from stowplan_autoscaling.base.text import amounts as wording
 
 counted: Final = wording.counted
 

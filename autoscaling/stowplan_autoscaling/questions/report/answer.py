@@ -8,6 +8,7 @@ from dataclasses import replace
 from itertools import takewhile
 from typing import Final, NamedTuple
 
+from stowplan_autoscaling.base.text.amounts import counted
 from stowplan_autoscaling.base.text.blocks import (
     BAR_SIGNS,
     Answer,
@@ -25,7 +26,6 @@ from stowplan_autoscaling.base.text.blocks import (
 )
 from stowplan_autoscaling.base.text.kubectl import with_context
 from stowplan_autoscaling.questions.answer.patch_texts import MOST_LINES
-from stowplan_autoscaling.questions.judge.amounts import counted
 
 from .markup import Child, Markup, chip, key, legend, table, tag, text
 

@@ -4,8 +4,8 @@ from __future__ import annotations
 
 from typing import Final
 
+from stowplan_autoscaling.base.text.amounts import percent
 from stowplan_autoscaling.cosim.results.backtest import Backtest, BacktestCurve, BacktestFigure, BacktestWait
-from stowplan_autoscaling.questions.judge.amounts import percent
 from stowplan_autoscaling.questions.runs.storage.comparison import ComparisonReport
 
 from . import palette

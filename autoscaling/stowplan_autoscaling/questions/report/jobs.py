@@ -6,10 +6,10 @@ from collections import defaultdict
 from collections.abc import Mapping, Sequence
 from typing import Final
 
+from stowplan_autoscaling.base.text.amounts import counted
 from stowplan_autoscaling.base.text.durations import seconds
 from stowplan_autoscaling.cosim.results.report import JobGroupReport, JobsReport, NodeWaits
 from stowplan_autoscaling.inputs.spec.measures import NOTABLE_WAIT
-from stowplan_autoscaling.questions.judge.amounts import counted
 from stowplan_autoscaling.questions.runs.storage.comparison import ComparisonReport
 
 from . import palette

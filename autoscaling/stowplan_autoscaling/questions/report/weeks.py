@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from stowplan_autoscaling.inputs.spec.errors import some_of
-from stowplan_autoscaling.questions.plan.peak.levels import HOUR, TWO_WEEKS
+from stowplan_autoscaling.questions.fitting.levels.records import HOUR, TWO_WEEKS
 from stowplan_autoscaling.questions.runs.storage.comparison import ComparisonReport
 
 from . import palette

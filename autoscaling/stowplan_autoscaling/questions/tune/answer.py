@@ -8,13 +8,14 @@ from collections.abc import Sequence
 from dataclasses import replace
 from typing import Final
 
+from stowplan_autoscaling.base.text.amounts import money
 from stowplan_autoscaling.base.text.blocks import Answer, Block, Cell, Column, Listing, Paragraph, Table
 from stowplan_autoscaling.base.text.clauses import capitalized, sentence
 from stowplan_autoscaling.inputs.ecosystem.real_names import RealNames
 from stowplan_autoscaling.inputs.keys import Key
 from stowplan_autoscaling.inputs.spec.option_terms import WRITTEN_NAME
 from stowplan_autoscaling.questions.answer.parts import backtest_sentence
-from stowplan_autoscaling.questions.judge.amounts import money
+from stowplan_autoscaling.questions.fitting.lookback.records import DAY
 from stowplan_autoscaling.questions.judge.verdicts.candidate_outcome import is_poor
 
 from .changes import HPA_TARGET, HPA_WINDOW
@@ -23,7 +24,6 @@ from .rules import CPU, MEMORY
 from .sentences import totals
 from .settings import quantity
 from .shares import SHARE_TITLE, SavingShares
-from .usage import DAY
 from .wording import BY_HAND, COVERAGE, ELSEWHERE, LEFT_ALONE, NOT_PATCHED, evidence, how_to_resume, notes
 
 CONTAINER: Final = Column("Container", "name")

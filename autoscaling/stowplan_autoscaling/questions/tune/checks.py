@@ -10,13 +10,13 @@ from typing import Final, NamedTuple
 
 import msgspec
 
+from stowplan_autoscaling.base.text.amounts import amount, step
 from stowplan_autoscaling.cosim.loading.queries.limits import NO_THROTTLING
 from stowplan_autoscaling.demand.contention.quota import PERIOD
 from stowplan_autoscaling.inputs.keys import Key
 from stowplan_autoscaling.inputs.spec.candidates import Goal
 from stowplan_autoscaling.inputs.spec.measures import family_of
 from stowplan_autoscaling.questions.diff.effects import changes_between
-from stowplan_autoscaling.questions.judge.amounts import amount, step
 from stowplan_autoscaling.questions.judge.plan import Plan
 from stowplan_autoscaling.questions.judge.verdicts.case import case_of
 from stowplan_autoscaling.questions.judge.verdicts.judge import judge

@@ -14,13 +14,13 @@ from msgspec.structs import replace
 from stowplan_autoscaling.cosim.results.lines import text_cell
 from stowplan_autoscaling.inputs.ecosystem.real_names import RealNames
 from stowplan_autoscaling.inputs.keys import Key
+from stowplan_autoscaling.questions.fitting.lookback.records import ContainerUse, Lookback
 
 from .changes import change_of
 from .finalists import Subject
 from .holds import joined
 from .result import ContainerAdvice, PresentRequests, ResourceAdvice, TuningReport, edits_text
 from .settings import Amount, Setting
-from .usage import ContainerUse, Lookback
 from .workloads import Inventory
 
 _FIELDS: Final = ("request", "advised_request", "limit", "advised_limit", "usage")

@@ -12,9 +12,8 @@ from typing import TYPE_CHECKING, Final
 import msgspec
 
 from stowplan_autoscaling.cosim.results.report import ReportPart
+from stowplan_autoscaling.questions.fitting.lookback.records import CURVE_POINTS, Curve
 from stowplan_autoscaling.questions.runs.measures.run_tables import Held
-
-from .usage import CURVE_POINTS, Curve
 
 if TYPE_CHECKING:
     from .figures import Samples

@@ -8,13 +8,13 @@ from typing import Final
 
 from stowplan_autoscaling.base.text.terms import Term
 from stowplan_autoscaling.inputs.spec.errors import some_of
+from stowplan_autoscaling.questions.fitting.lookback.records import WorkloadUse
 
 from .floors import Floors
 from .result import HeldBack, TuningReport
 from .rules import MEMORY, Rules
 from .settings import Floor, quantity
 from .sizing import sizing_of
-from .usage import WorkloadUse
 from .workloads import Workload
 
 EQUAL_LIMIT: Final = "equal-limit"

@@ -16,6 +16,15 @@ from stowplan_autoscaling.cosim.loading.load import LoadedSimulation
 from stowplan_autoscaling.cosim.loading.manifests import Manifest
 from stowplan_autoscaling.cosim.loading.owners import at, entries
 from stowplan_autoscaling.cosim.results.usual_peak import day_and_time
+from stowplan_autoscaling.questions.fitting.lookback.records import (
+    DAY,
+    WHOLE_DAY,
+    ContainerUse,
+    LastChange,
+    Lookback,
+    ResourceUse,
+    WorkloadUse,
+)
 from stowplan_scheduler.quantity import parse_quantity, value
 from stowplan_scheduler.timestamps import TimestampError, parse_time
 
@@ -25,7 +34,6 @@ from .holds import NOT_USUAL, Hold, Holds
 from .rules import CPU, MEMORY, Rules
 from .settings import Amount, Size, quantity
 from .sizing import OFTEN, ago, least_for_cut, needed, rounded
-from .usage import DAY, WHOLE_DAY, ContainerUse, LastChange, Lookback, ResourceUse, WorkloadUse
 from .workloads import Workload
 
 _SETTLING: Final = 7 * DAY

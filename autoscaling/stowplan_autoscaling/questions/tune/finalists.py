@@ -11,6 +11,7 @@ from typing import Final, NamedTuple
 import numpy as np
 from msgspec.structs import replace
 
+from stowplan_autoscaling.questions.fitting.lookback.records import ContainerUse, WorkloadUse
 from stowplan_autoscaling.questions.runs.measures.run_tables import Floats
 
 from .figures import Demanded, PodModel, Samples, Use
@@ -19,7 +20,6 @@ from .rules import CPU, HPA, MEMORY, Rules
 from .screen import STEP, Lanes, Screened, screen
 from .settings import Setting
 from .sizing import Sizing, needed, rounded
-from .usage import ContainerUse, WorkloadUse
 from .workloads import Workload
 
 WORTHWHILE: Final = 0.05

@@ -13,13 +13,13 @@ from stowplan_autoscaling.cosim.loading.admission.applying import CONTAINERS
 from stowplan_autoscaling.cosim.loading.manifests import Manifest
 from stowplan_autoscaling.cosim.loading.owners import at, entries
 from stowplan_autoscaling.cosim.loading.workloads.heaps import Heap, heaps_of
+from stowplan_autoscaling.questions.fitting.lookback.records import WorkloadUse
 from stowplan_autoscaling.questions.plan.small_run.timing import kill_deadline
 from stowplan_scheduler.timestamps import TimestampError, parse_time
 
 from .rules import CPU, MEMORY
 from .settings import Floor, Size, quantity
 from .sizing import rounded
-from .usage import WorkloadUse
 from .workloads import Workload
 
 Floors = dict[tuple[str, str], Floor]

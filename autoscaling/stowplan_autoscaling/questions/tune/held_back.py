@@ -7,13 +7,14 @@ from collections.abc import Iterator, Sequence
 from dataclasses import replace
 from typing import Final
 
+from stowplan_autoscaling.questions.fitting.lookback.records import WEEK, WorkloadUse
+
 from .equal_limits import EQUAL_LIMIT
 from .holds import NOT_USUAL, Hold, Holds, joined
 from .result import HeldBack
 from .rules import CPU, HPA, MEMORY, Rules
 from .settings import quantity
 from .sizing import Sizing, sizing_of
-from .usage import WEEK, WorkloadUse
 from .workloads import Workload
 
 _OPPORTUNITY: Final = "page-cache"

@@ -6,6 +6,7 @@ from collections import defaultdict
 from collections.abc import Iterator, Sequence
 from typing import TYPE_CHECKING, Final, NamedTuple
 
+from stowplan_autoscaling.base.text.amounts import counted
 from stowplan_autoscaling.cosim.edits.candidate import edit_of
 from stowplan_autoscaling.cosim.loading.owners import RECORDED_POD
 from stowplan_autoscaling.cosim.loading.queries.job_groups import are_measured, placeholder_groups, runs_by_group
@@ -13,7 +14,7 @@ from stowplan_autoscaling.cosim.loading.typed import typed_object
 from stowplan_autoscaling.inputs.keys import Key
 from stowplan_autoscaling.inputs.spec.gaps import applies
 from stowplan_autoscaling.inputs.spec.selection import is_selected
-from stowplan_autoscaling.questions.judge.amounts import counted
+from stowplan_autoscaling.questions.fitting.lookback.records import WHOLE_DAY, Lookback, ResourceUse
 
 from .changes import Change
 from .figures import GIB, room_price
@@ -21,7 +22,6 @@ from .result import Edit, PresentRequests
 from .rules import CPU, MEMORY, Rules
 from .settings import Size, quantity
 from .sizing import least_for_cut, needed, rounded
-from .usage import WHOLE_DAY, Lookback, ResourceUse
 
 if TYPE_CHECKING:
     from stowplan_autoscaling.cosim.loading.load import LoadedSimulation

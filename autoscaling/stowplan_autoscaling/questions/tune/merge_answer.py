@@ -11,13 +11,13 @@ from typing import Final
 
 from msgspec.structs import replace
 
+from stowplan_autoscaling.base.text.amounts import counted, money
 from stowplan_autoscaling.base.text.blocks import Answer, Block, Cell, Column, Listing, Paragraph, Table
 from stowplan_autoscaling.base.text.clauses import sentence
 from stowplan_autoscaling.cosim.loading.workloads.managers import Release
 from stowplan_autoscaling.inputs.ecosystem.real_names import RealNames
 from stowplan_autoscaling.inputs.keys import Key
 from stowplan_autoscaling.inputs.spec.errors import some_of
-from stowplan_autoscaling.questions.judge.amounts import counted, money
 from stowplan_autoscaling.questions.patches.fields import shown_field
 from stowplan_autoscaling.questions.patches.repository.kustomizations import git_root
 from stowplan_autoscaling.questions.patches.repository.rendering import shown_path

@@ -6,11 +6,11 @@ import math
 from collections.abc import Iterator
 from typing import Final
 
+from stowplan_autoscaling.base.text.amounts import percent
 from stowplan_autoscaling.base.text.durations import seconds
 from stowplan_autoscaling.cosim.loading.queue_workers import MAX_WAIT, safe_wait
 from stowplan_autoscaling.inputs.keys import Key
 from stowplan_autoscaling.inputs.spec.measures import MESSAGE_WAIT
-from stowplan_autoscaling.questions.judge.amounts import percent
 
 from .finalists import WORTHWHILE, Subject
 from .settings import Setting

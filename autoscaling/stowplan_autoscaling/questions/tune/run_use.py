@@ -11,11 +11,18 @@ import numpy as np
 from msgspec.structs import replace
 
 from stowplan_autoscaling.cosim.loading.load import LoadedSimulation
+from stowplan_autoscaling.questions.fitting.lookback.records import (
+    ContainerUse,
+    ResourceUse,
+    WorkloadUse,
+    cpu_use,
+    memory_use,
+    peak_cores,
+)
 from stowplan_autoscaling.questions.runs.measures.run_tables import Floats
 
 from .figures import Demanded, Samples
 from .sizing import OFTEN
-from .usage import ContainerUse, ResourceUse, WorkloadUse, cpu_use, memory_use, peak_cores
 from .workloads import Workload
 
 _ROUNDING: Final = 2**20

@@ -13,6 +13,7 @@ from typing import Final, NamedTuple
 from stowplan_autoscaling.cosim.loading.load import parse_simulation
 from stowplan_autoscaling.inputs.errors import InputError
 from stowplan_autoscaling.inputs.prices.rates import family_name
+from stowplan_autoscaling.questions.fitting.lookback.records import Lookback
 from stowplan_autoscaling.questions.judge.confidence.backtest import backtest_of
 from stowplan_autoscaling.questions.judge.plan import Plan
 
@@ -31,7 +32,6 @@ from .settings import Setting
 from .sizing import sizing_of
 from .subjects import Day, doubt_about_nodes, subjects_of
 from .trials import Run, Trial, Trials
-from .usage import Lookback
 from .validation import (
     CLUSTER_GAIN,
     FEWER,

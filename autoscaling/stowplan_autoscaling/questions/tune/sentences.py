@@ -7,6 +7,7 @@ from typing import TYPE_CHECKING, Final, NamedTuple
 
 from msgspec.structs import replace
 
+from stowplan_autoscaling.base.text.amounts import amount, counted, money, percent, share_of
 from stowplan_autoscaling.base.text.clauses import sentence
 from stowplan_autoscaling.base.text.terms import Term, simulation_terms
 from stowplan_autoscaling.cosim.loading.load import LoadedSimulation
@@ -14,7 +15,7 @@ from stowplan_autoscaling.cosim.loading.pools.estimation import estimated_from
 from stowplan_autoscaling.cosim.results.review import StaticFinding
 from stowplan_autoscaling.inputs.keys import Key
 from stowplan_autoscaling.inputs.spec.errors import some_of
-from stowplan_autoscaling.questions.judge.amounts import amount, counted, money, percent, share_of
+from stowplan_autoscaling.questions.fitting.lookback.records import WEEK, Lookback
 
 from .changes import Change
 from .containers import present_requests
@@ -26,7 +27,6 @@ from .rules import CPU, MEMORY, Rules
 from .settings import Setting
 from .sizing import short_history, used
 from .unpatched import operator_notes
-from .usage import WEEK, Lookback
 from .validation import PARTS
 
 if TYPE_CHECKING:

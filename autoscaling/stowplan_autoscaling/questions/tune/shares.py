@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections import defaultdict
 from typing import Final
 
-from stowplan_autoscaling.questions.judge.amounts import apportion, money_places
+from stowplan_autoscaling.base.text.amounts import apportion, money_places
 
 from .result import ChangeReport, ContainerAdvice, TuningReport
 

@@ -13,11 +13,18 @@ from stowplan_autoscaling.base.text.durations import seconds
 from stowplan_autoscaling.base.text.terms import Term
 from stowplan_autoscaling.cosim.loading.queries.limits import CLEAR_RAISE
 from stowplan_autoscaling.inputs.ecosystem.controllers import INJECTORS, Injector
+from stowplan_autoscaling.questions.fitting.lookback.records import (
+    DAY,
+    WEEK,
+    WHOLE_DAY,
+    ContainerUse,
+    ResourceUse,
+    WorkloadUse,
+)
 from stowplan_scheduler.quantity import format_cpu
 
 from .rules import CPU, MEMORY, Rules
 from .settings import Amount, Setting, Size, quantity
-from .usage import DAY, WEEK, WHOLE_DAY, ContainerUse, ResourceUse, WorkloadUse
 from .workloads import Workload
 
 OFTEN: Final = 0.05

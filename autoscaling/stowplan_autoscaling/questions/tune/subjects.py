@@ -11,6 +11,7 @@ from typing import Final, NamedTuple
 import msgspec
 import numpy as np
 
+from stowplan_autoscaling.base.text.amounts import percent
 from stowplan_autoscaling.base.text.terms import Term
 from stowplan_autoscaling.cosim.loading.load import LoadedSimulation
 from stowplan_autoscaling.cosim.loading.manifests import Manifest
@@ -18,7 +19,7 @@ from stowplan_autoscaling.cosim.loading.owners import at, entries
 from stowplan_autoscaling.cosim.loading.queries.limits import why_not_cleared
 from stowplan_autoscaling.cosim.results.backtest import Backtest
 from stowplan_autoscaling.inputs.spec.gaps import NODES, applies
-from stowplan_autoscaling.questions.judge.amounts import percent
+from stowplan_autoscaling.questions.fitting.lookback.records import Lookback, ResourceUse, WorkloadUse
 from stowplan_autoscaling.questions.judge.confidence.backtest import backtest_of
 from stowplan_autoscaling.questions.judge.confidence.coverage import (
     common_gaps,
@@ -43,7 +44,6 @@ from .settings import Floor
 from .sizing import OFTEN, Sizing, rounded, sizing_of
 from .trials import Run
 from .unpatched import guaranteed_choice
-from .usage import Lookback, ResourceUse, WorkloadUse
 from .workloads import Inventory, Workload
 
 _DEPENDS_ON: Final = {CPU: ("CPU",), MEMORY: ("Memory",), HPA: ("CPU", "Replicas")}

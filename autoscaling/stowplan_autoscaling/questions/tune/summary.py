@@ -7,6 +7,7 @@ from typing import Final
 
 from msgspec.structs import replace
 
+from stowplan_autoscaling.base.text.amounts import percent
 from stowplan_autoscaling.base.text.durations import seconds
 from stowplan_autoscaling.base.text.terms import Term
 from stowplan_autoscaling.cosim.results.findings.wording import brief_of
@@ -18,7 +19,6 @@ from stowplan_autoscaling.inputs.spec.measures import family_of
 from stowplan_autoscaling.questions.answer.parts import cost_range
 from stowplan_autoscaling.questions.answer.restarts import bill_sentences
 from stowplan_autoscaling.questions.answer.waits import wait_sentence
-from stowplan_autoscaling.questions.judge.amounts import percent
 from stowplan_autoscaling.questions.judge.verdicts.subject import Subject
 from stowplan_autoscaling.questions.runs.storage.comparison import ComparisonReport
 

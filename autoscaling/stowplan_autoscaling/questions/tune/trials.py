@@ -11,6 +11,7 @@ from typing import TYPE_CHECKING, Any, Final, NamedTuple
 from stowplan_autoscaling.cosim.loading.demand.timeline import as_recorded
 from stowplan_autoscaling.cosim.loading.load import LoadedSimulation, load_simulation, read_document
 from stowplan_autoscaling.cosim.loading.manifests import Files
+from stowplan_autoscaling.cosim.results.directory import RUNS_FOLDER
 from stowplan_autoscaling.cosim.results.folder import copy_run
 from stowplan_autoscaling.inputs.errors import ShortHistoryError
 from stowplan_autoscaling.inputs.formats.result_files import ResultFiles, remove_results
@@ -22,7 +23,6 @@ from stowplan_autoscaling.questions.runs.executors.executor import Executor
 from stowplan_autoscaling.questions.runs.executors.local import LocalExecutor
 from stowplan_autoscaling.questions.runs.executors.runner import Progress, Runner
 from stowplan_autoscaling.questions.runs.measuring import Measures
-from stowplan_autoscaling.questions.runs.storage.comparison import RUNS_FOLDER
 
 from .changes import Change, candidate_of
 from .figures import Figures, figures_of

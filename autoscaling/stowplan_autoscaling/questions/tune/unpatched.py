@@ -6,6 +6,7 @@ from collections.abc import Iterator
 from dataclasses import replace
 
 from stowplan_autoscaling.base.text.terms import Term
+from stowplan_autoscaling.questions.fitting.lookback.records import Lookback, WorkloadUse
 
 from .changes import change_of
 from .equal_limits import without_lower_limits
@@ -19,7 +20,6 @@ from .result import Note
 from .rules import Rules
 from .settings import Setting
 from .sizing import SIDECAR_ANNOTATIONS, sizing_of
-from .usage import Lookback, WorkloadUse
 from .workloads import Inventory, Workload
 
 

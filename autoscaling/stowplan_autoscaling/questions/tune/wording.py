@@ -6,13 +6,13 @@ from collections import defaultdict
 from collections.abc import Sequence
 from typing import Final
 
+from stowplan_autoscaling.base.text.amounts import amount, counted, percent
 from stowplan_autoscaling.base.text.clauses import sentence
 from stowplan_autoscaling.base.text.durations import seconds
 from stowplan_autoscaling.base.text.terms import Term
 from stowplan_autoscaling.inputs.keys import Key
 from stowplan_autoscaling.inputs.spec.errors import some_of
 from stowplan_autoscaling.questions.answer.parts import coverage_lines
-from stowplan_autoscaling.questions.judge.amounts import amount, counted, percent
 
 from .changes import Change
 from .result import Note, TuningReport, edits_text

@@ -6,7 +6,8 @@ kubernetes-sigs/cluster-autoscaler.
 
 from __future__ import annotations
 
-from typing import Final
+from collections.abc import Mapping
+from typing import Any, Final
 
 from stowplan_autoscaling.base.kernel import SECOND
 from stowplan_scheduler.framework.pod_info import PodInfo
@@ -86,3 +87,9 @@ def gpu_resource(node: Node) -> str | None:
         if amount is not None and parse_quantity(amount):
             return name
     return None
+
+
+def is_local(volume: Mapping[str, Any]) -> bool:
+    """Return whether a volume is a hostPath or a disk emptyDir (kubernetes-sigs/cluster-autoscaler pkg/utils/drain)."""
+    empty = volume.get("emptyDir")
+    return "hostPath" in volume or (isinstance(empty, Mapping) and empty.get("medium") != "Memory")

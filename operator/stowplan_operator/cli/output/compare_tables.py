@@ -6,11 +6,11 @@ from collections.abc import Sequence
 from dataclasses import replace
 from typing import IO, Final
 
+from stowplan_autoscaling.base.text.amounts import amount
 from stowplan_autoscaling.base.text.blocks import Block, Cell, Column, Listing, Table
 from stowplan_autoscaling.questions.answer.change_answer import answer_of
 from stowplan_autoscaling.questions.answer.details import goal_blocks, metric_blocks, setting_blocks
 from stowplan_autoscaling.questions.answer.repeating import Asked
-from stowplan_autoscaling.questions.judge.amounts import amount
 from stowplan_autoscaling.questions.runs.storage.comparison import ComparisonReport
 from stowplan_operator.cli.printed_commands import PrintedCommands
 

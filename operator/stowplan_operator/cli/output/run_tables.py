@@ -6,6 +6,7 @@ from collections.abc import Callable, Iterator, Sequence
 from functools import partial
 from typing import IO, Final
 
+from stowplan_autoscaling.base.text.amounts import amount, counted
 from stowplan_autoscaling.base.text.blocks import Answer, Block, Cell, Column, FindingList, Paragraph, Table
 from stowplan_autoscaling.base.text.clauses import sentence
 from stowplan_autoscaling.base.text.durations import seconds
@@ -13,7 +14,6 @@ from stowplan_autoscaling.cosim.results.findings import chains, is_broken, top
 from stowplan_autoscaling.cosim.results.report import CostReport, Finding, Level, RunReport, WaitingReport
 from stowplan_autoscaling.inputs.spec.errors import some_of
 from stowplan_autoscaling.questions.answer.finding_cards import finding_card
-from stowplan_autoscaling.questions.judge.amounts import amount, counted
 
 from .answer import print_answer
 from .console import console_of

@@ -8,7 +8,7 @@ from typing import Final, NamedTuple
 
 from stowplan_autoscaling.inputs.spec.errors import some_of
 from stowplan_autoscaling.questions.fitting.history import History, Series, Signal
-from stowplan_autoscaling.questions.plan.peak.levels import DAY, STEP, TWO_WEEKS, WEEK
+from stowplan_autoscaling.questions.fitting.levels.records import DAY, STEP, TWO_WEEKS, WEEK
 
 from .client import Client
 from .endpoint import PrometheusError

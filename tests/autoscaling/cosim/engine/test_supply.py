@@ -8,9 +8,9 @@ from typing import Any
 import pytest
 
 from autoscaling.cosim.engine.scenes import deployment, play, steps, visits
-from stowplan_autoscaling.cosim.engine.load.applications import is_local
 from stowplan_autoscaling.inputs.errors import InputError
 from stowplan_autoscaling.results import ClusterSample, NodeRecord, PodRecord, PoolSample, SupplyRecord
+from stowplan_autoscaling.supply.cluster_autoscaler.pods import is_local
 from support.pooled_scenes import BUDGET, ENGINES, WEB, pooled, supply
 
 # ---- growing -------------------------------------------------------------------------------------------------------

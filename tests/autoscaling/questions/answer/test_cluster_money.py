@@ -6,6 +6,7 @@ from types import SimpleNamespace
 import pytest
 from msgspec.structs import asdict, replace
 
+from stowplan_autoscaling.base.text.amounts import money
 from stowplan_autoscaling.cosim.results.allocation import UNALLOCATED, Share, split_bill
 from stowplan_autoscaling.cosim.results.findings import finding, sentence
 from stowplan_autoscaling.cosim.results.report import FindingCost
@@ -16,7 +17,6 @@ from stowplan_autoscaling.questions.answer.finding_order import (
     is_small,
     without_risks_of_the_broken,
 )
-from stowplan_autoscaling.questions.judge.amounts import money
 from stowplan_autoscaling.questions.judge.idle_requests import idle_findings
 from stowplan_autoscaling.questions.runs.storage.comparison import Finding
 

@@ -6,10 +6,11 @@ from itertools import permutations
 
 import pytest
 
+from stowplan_autoscaling.base.text.amounts import amount, step
 from stowplan_autoscaling.base.text.durations import seconds
 from stowplan_autoscaling.inputs.spec.candidates import Goal
 from stowplan_autoscaling.questions.answer.summary import with_summary
-from stowplan_autoscaling.questions.judge.amounts import amount, majority, step
+from stowplan_autoscaling.questions.judge.differences import majority
 from stowplan_autoscaling.questions.judge.verdicts.ranking import Differences, Evidence, goal_report, ranked
 from stowplan_autoscaling.questions.judge.verdicts.recommendation import Recommendation
 from stowplan_autoscaling.questions.judge.verdicts.statistics import band, paired

@@ -7,12 +7,12 @@ import pytest
 
 from stowplan_autoscaling.cosim.loading.load import load_simulation
 from stowplan_autoscaling.cosim.loading.queries.node_prices import initial_rate, priced_nodes
+from stowplan_autoscaling.cosim.loading.queries.placement import Placement
 from stowplan_autoscaling.inputs.prices.book import Commitment, Offering, PriceBook
 from stowplan_autoscaling.questions.fitting import Settings, fit, write_directory
 from stowplan_autoscaling.questions.fitting.nodes.counts import RecordedNode, recorded_cost
 from stowplan_autoscaling.questions.judge.pricing.fluidity import why_not_fluid
 from stowplan_autoscaling.questions.judge.pricing.holds import pool_holds
-from stowplan_autoscaling.questions.judge.pricing.placement import Placement
 from stowplan_autoscaling.questions.judge.pricing.recorded import RecordedCluster
 from support.priced_clusters import grouped
 

@@ -27,10 +27,11 @@ from stowplan_autoscaling.inputs.errors import FieldError
 from stowplan_autoscaling.inputs.spec.recording import Gap, RecordingSpec
 from stowplan_autoscaling.questions.answer.change_answer import answer_of
 from stowplan_autoscaling.questions.diff.effects import changes_between
-from stowplan_autoscaling.questions.fitting import Change, Settings, Signal, fit, write_directory
+from stowplan_autoscaling.questions.fitting import Change, Settings, Signal, write_directory
 from stowplan_autoscaling.questions.fitting.timeline.clock import clock_spec
 from stowplan_autoscaling.questions.judge.confidence.coverage import changes_of, coverage_of
 from stowplan_autoscaling.questions.runs.measures.footprints import Footprint
+from stowplan_operator.planning.surveyed_fit import survey_and_fit
 from stowplan_operator.sources.snapshot.redaction import redact
 
 WEB = "Deployment team-00/web-000"
@@ -65,7 +66,9 @@ def planned(folder, change, *, objects=None, without=None, has_history=True, war
         [redact(each) for each in json.loads(json.dumps(some))] for some in (objects or cluster().objects, change)
     ]
     settings = Settings(catalog=cluster().catalog, seeds=1, warnings=warnings, gaps=gaps)
-    return plan_of(write_directory(str(folder), fit(stored[0], history, Change(files={"c.yaml": stored[1]}), settings)))
+    return plan_of(
+        write_directory(str(folder), survey_and_fit(stored[0], history, Change(files={"c.yaml": stored[1]}), settings))
+    )
 
 
 def blocking(plan, backtest=None, saving=()):

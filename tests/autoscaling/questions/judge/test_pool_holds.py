@@ -4,10 +4,10 @@ import pytest
 
 from stowplan_autoscaling.cosim.loading.load import load_simulation
 from stowplan_autoscaling.cosim.loading.owners import template_in
+from stowplan_autoscaling.cosim.loading.queries.placement import Placement
 from stowplan_autoscaling.questions.fitting import Settings, fit, write_directory
 from stowplan_autoscaling.questions.judge.pricing.fluidity import why_not_fluid
 from stowplan_autoscaling.questions.judge.pricing.holds import Constraint, pool_holds
-from stowplan_autoscaling.questions.judge.pricing.placement import Placement
 from stowplan_autoscaling.questions.judge.pricing.recorded import RecordedCluster
 from stowplan_autoscaling.questions.runs.measures.footprints import Footprint
 from support.drill_clusters import Cluster

@@ -5,11 +5,11 @@ import json
 import pytest
 
 from stowplan_autoscaling.cosim.loading.owners import template_in
+from stowplan_autoscaling.cosim.loading.queries.placement import Placement
 from stowplan_autoscaling.experiment import plan_of
 from stowplan_autoscaling.questions.answer.parts import cost_range
 from stowplan_autoscaling.questions.judge.confidence.coverage import changes_of
 from stowplan_autoscaling.questions.judge.pricing.by_requests import RequestPrice
-from stowplan_autoscaling.questions.judge.pricing.placement import Placement
 from stowplan_autoscaling.questions.judge.pricing.recorded import RecordedCluster
 from stowplan_autoscaling.questions.plan.reporting import report_of
 from stowplan_autoscaling.questions.runs.measuring import read_measures

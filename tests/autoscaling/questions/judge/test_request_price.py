@@ -6,10 +6,10 @@ from types import SimpleNamespace
 import pytest
 
 from stowplan_autoscaling.cosim.loading.load import load_simulation
+from stowplan_autoscaling.cosim.loading.queries.placement import Placement
 from stowplan_autoscaling.questions.diff.effects import Changes
 from stowplan_autoscaling.questions.fitting import Settings, fit, write_directory
 from stowplan_autoscaling.questions.judge.pricing.by_requests import RequestPrice
-from stowplan_autoscaling.questions.judge.pricing.placement import Placement
 from stowplan_autoscaling.questions.judge.pricing.recorded import RecordedCluster
 from stowplan_autoscaling.questions.runs.measures.footprints import Footprint
 from stowplan_autoscaling.questions.runs.measures.pool_use import PoolUse

@@ -2,7 +2,7 @@
 
 import pytest
 
-from stowplan_autoscaling.questions.patches.yaml_scalars import scalars_of, with_scalars
+from stowplan_autoscaling.inputs.formats.yaml_scalars import scalars_of, with_scalars
 
 
 @pytest.mark.parametrize(

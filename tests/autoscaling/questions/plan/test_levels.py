@@ -6,9 +6,9 @@ import pytest
 from stowplan_autoscaling.cosim.results.usual_peak import day_and_time
 from stowplan_autoscaling.inputs.spec.demand import WorstContainer
 from stowplan_autoscaling.questions.fitting import Series
-from stowplan_autoscaling.questions.fitting.levels import _load, _rollout_times, _start_times
+from stowplan_autoscaling.questions.fitting.levels.records import Levels, WorkloadLevels, packed, steps_by_day
+from stowplan_autoscaling.questions.fitting.levels.reducing import _load, _rollout_times, _start_times
 from stowplan_autoscaling.questions.plan.peak.lending import _sloped, _with_peak
-from stowplan_autoscaling.questions.plan.peak.levels import Levels, WorkloadLevels, packed, steps_by_day
 from stowplan_autoscaling.questions.plan.peak.unreplayed import single_peak_notes
 from support.weeks import DAY, END, HOUR, on_days, on_weekdays
 

@@ -10,6 +10,7 @@ from typing import Any
 import msgspec
 import pytest
 
+from stowplan_autoscaling.cosim.results.directory import COMPARISON_FILE
 from stowplan_autoscaling.cosim.results.findings import finding
 from stowplan_autoscaling.experiment import (
     Cell,
@@ -23,7 +24,7 @@ from stowplan_autoscaling.experiment import (
     read_comparison,
 )
 from stowplan_autoscaling.inputs import InputError
-from stowplan_autoscaling.questions.runs.storage.comparison import COMPARISON_FILE, TABLE_FILE
+from stowplan_autoscaling.questions.runs.storage.comparison import TABLE_FILE
 from stowplan_autoscaling.results import read_summary
 from support.experiments import WEB, Heard, contents, endless, written
 from support.in_process import InProcess

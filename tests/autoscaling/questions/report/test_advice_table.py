@@ -4,6 +4,7 @@ import msgspec
 import numpy as np
 import pytest
 
+from stowplan_autoscaling.questions.fitting.lookback.records import Curve, cpu_use
 from stowplan_autoscaling.questions.report.advice_table import advice_section
 from stowplan_autoscaling.questions.report.charts import Charts
 from stowplan_autoscaling.questions.report.page import page
@@ -16,7 +17,6 @@ from stowplan_autoscaling.questions.tune.result import (
     ResourceAdvice,
     TuningReport,
 )
-from stowplan_autoscaling.questions.tune.usage import Curve, cpu_use
 
 from .conftest import HOSTILE, Written
 from .opened_pages import NARROW, WIDE, axis_of, opened

@@ -9,8 +9,9 @@ from typing import Any
 import pytest
 
 from autoscaling.cosim.engine.scenes import deployment, hpa, scene, steps, visits
+from stowplan_autoscaling.cosim.results.directory import COMPARISON_FILE
 from stowplan_autoscaling.experiment import LocalExecutor, compare, plan_of, read_comparison
-from stowplan_autoscaling.questions.runs.storage.comparison import COMPARISON_FILE, ComparisonReport
+from stowplan_autoscaling.questions.runs.storage.comparison import ComparisonReport
 from stowplan_autoscaling.report import write_report
 from support.pooled_scenes import job, pooled
 from support.simulations import write

@@ -12,6 +12,7 @@ from typing import Any
 
 import pytest
 
+from stowplan_autoscaling.cosim.results.directory import COMPARISON_FILE
 from stowplan_autoscaling.experiment import (
     Cell,
     DaskExecutor,
@@ -23,7 +24,6 @@ from stowplan_autoscaling.experiment import (
     read_comparison,
 )
 from stowplan_autoscaling.questions.runs.executors import dask as dask_module
-from stowplan_autoscaling.questions.runs.storage.comparison import COMPARISON_FILE
 from support.dask_cluster import DaskCluster
 from support.experiments import WEB, Heard, comparison, contents, written
 from support.simulations import write

@@ -6,12 +6,7 @@ import pytest
 from msgspec.structs import replace as changed
 
 from stowplan_autoscaling.cosim.loading.manifests import Manifest
-from stowplan_autoscaling.questions.fitting.output import timestamp
-from stowplan_autoscaling.questions.tune.evidence import Evidence
-from stowplan_autoscaling.questions.tune.held_back import held_back, opportunity, why_held
-from stowplan_autoscaling.questions.tune.settings import Amount
-from stowplan_autoscaling.questions.tune.sizing import sizing_of
-from stowplan_autoscaling.questions.tune.usage import (
+from stowplan_autoscaling.questions.fitting.lookback.records import (
     DAY,
     ContainerUse,
     LastChange,
@@ -20,6 +15,11 @@ from stowplan_autoscaling.questions.tune.usage import (
     WorkloadUse,
     covers,
 )
+from stowplan_autoscaling.questions.fitting.output import timestamp
+from stowplan_autoscaling.questions.tune.evidence import Evidence
+from stowplan_autoscaling.questions.tune.held_back import held_back, opportunity, why_held
+from stowplan_autoscaling.questions.tune.settings import Amount
+from stowplan_autoscaling.questions.tune.sizing import sizing_of
 from stowplan_autoscaling.tuning import Rules
 from support.recorded_cluster import START, hpa
 from support.tuning import deployment, prepared, simulation, usage

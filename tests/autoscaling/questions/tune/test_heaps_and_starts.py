@@ -6,9 +6,15 @@ from copy import deepcopy
 import pytest
 
 from stowplan_autoscaling.cosim.loading.workloads.heaps import Heap, heaps_of
+from stowplan_autoscaling.questions.fitting.lookback.records import (
+    DAY,
+    ContainerUse,
+    Lookback,
+    ResourceUse,
+    WorkloadUse,
+)
 from stowplan_autoscaling.questions.tune.floors import limit_floors, request_floors
 from stowplan_autoscaling.questions.tune.unpatched import operator_notes
-from stowplan_autoscaling.questions.tune.usage import DAY, ContainerUse, Lookback, ResourceUse, WorkloadUse
 from stowplan_autoscaling.tuning import Rules
 from stowplan_operator.sources.snapshot.anonymizer import Anonymizer
 from stowplan_operator.sources.snapshot.redaction import redact

@@ -6,9 +6,9 @@ import numpy as np
 import pytest
 
 from stowplan_autoscaling.questions.fitting import History, Series, Signal
+from stowplan_autoscaling.questions.fitting.lookback.records import LastChange
 from stowplan_autoscaling.questions.fitting.lookback.reducing import LongHistory, lookback_of
 from stowplan_autoscaling.questions.fitting.output import timestamp
-from stowplan_autoscaling.questions.tune.usage import LastChange
 from support.recorded_cluster import START, hpa
 from support.tuning import deployment
 

@@ -11,10 +11,10 @@ import yaml
 from stowplan_autoscaling.cosim.edits.edit import ObjectEdit, written_key
 from stowplan_autoscaling.inputs.errors import InputError
 from stowplan_autoscaling.inputs.formats.atomic import is_draft
+from stowplan_autoscaling.inputs.formats.yaml_text import YamlText
 from stowplan_autoscaling.questions.patches.adoption import MERGED_FILE
 from stowplan_autoscaling.questions.patches.component import HEADER, Components, components_of
 from stowplan_autoscaling.questions.patches.repository.merging import merge_into
-from stowplan_autoscaling.questions.patches.yaml_text import YamlText
 from stowplan_autoscaling.questions.tune.component import _post_renderers
 from support.tuning import deployment, kustomized
 

@@ -10,7 +10,7 @@ import yaml
 
 from stowplan_autoscaling.experiment import compare, plan_of
 from stowplan_autoscaling.inputs.errors import InputError
-from stowplan_autoscaling.questions.fitting import Settings, fit, write_directory
+from stowplan_autoscaling.questions.fitting import Settings, write_directory
 from stowplan_autoscaling.questions.tune.checks import Harm
 from stowplan_autoscaling.questions.tune.containers import csv_of
 from stowplan_autoscaling.questions.tune.quick.saving import Saving
@@ -18,6 +18,7 @@ from stowplan_autoscaling.questions.tune.quick.search import QuickSearch
 from stowplan_autoscaling.questions.tune.wording import NOT_PATCHED, notes
 from stowplan_autoscaling.tuning import Budget, Rules
 from stowplan_operator.planning import Tuning, tune
+from stowplan_operator.planning.surveyed_fit import survey_and_fit
 from support.recorded_cluster import hpa
 from support.simulations import write
 from support.sweeps import EXHAUSTIVE
@@ -40,7 +41,9 @@ def quick(folder, source, here=None, budget=None, **rules):
 def fitted(folder, shape, edit=lambda objects: objects):
     cluster, history = cluster_named(shape)
     objects = edit(json.loads(json.dumps(cluster.objects)))
-    return write_directory(str(folder / "fit"), fit(objects, history, None, Settings(catalog=cluster.catalog)))
+    return write_directory(
+        str(folder / "fit"), survey_and_fit(objects, history, None, Settings(catalog=cluster.catalog))
+    )
 
 
 @pytest.fixture(scope="module")

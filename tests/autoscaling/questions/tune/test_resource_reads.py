@@ -6,9 +6,9 @@ from dataclasses import replace
 import pytest
 
 from stowplan_autoscaling.cosim.loading.workloads.downward import read_gaps, reads_of
+from stowplan_autoscaling.questions.fitting.lookback.records import DAY, ContainerUse, ResourceUse, WorkloadUse
 from stowplan_autoscaling.questions.tune.floors import growth_floors
 from stowplan_autoscaling.questions.tune.sizing import sizing_of
-from stowplan_autoscaling.questions.tune.usage import DAY, ContainerUse, ResourceUse, WorkloadUse
 from stowplan_autoscaling.tuning import Rules
 from stowplan_operator.sources.snapshot.anonymizer import Anonymizer
 from stowplan_operator.sources.snapshot.redaction import redact

@@ -4,11 +4,7 @@ import numpy as np
 import pytest
 
 from stowplan_autoscaling.inputs.formats.result_files import write_files
-from stowplan_autoscaling.questions.tune.component import component_of
-from stowplan_autoscaling.questions.tune.equal_limits import held_cut_lines
-from stowplan_autoscaling.questions.tune.settings import quantity
-from stowplan_autoscaling.questions.tune.sizing import needed
-from stowplan_autoscaling.questions.tune.usage import (
+from stowplan_autoscaling.questions.fitting.lookback.records import (
     DAY,
     ContainerUse,
     Lookback,
@@ -17,6 +13,10 @@ from stowplan_autoscaling.questions.tune.usage import (
     cpu_use,
     memory_use,
 )
+from stowplan_autoscaling.questions.tune.component import component_of
+from stowplan_autoscaling.questions.tune.equal_limits import held_cut_lines
+from stowplan_autoscaling.questions.tune.settings import quantity
+from stowplan_autoscaling.questions.tune.sizing import needed
 from stowplan_autoscaling.tuning import Rules
 from support.recorded_cluster import Life, RecordedCluster, container, hpa
 from support.tuning import deployment, kustomized, prepared, reported, searched, simulation, usage

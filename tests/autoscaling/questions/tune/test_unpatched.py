@@ -7,11 +7,17 @@ from copy import deepcopy
 import pytest
 from msgspec.structs import replace
 
+from stowplan_autoscaling.questions.fitting.lookback.records import (
+    DAY,
+    ContainerUse,
+    Lookback,
+    ResourceUse,
+    WorkloadUse,
+)
 from stowplan_autoscaling.questions.tune.containers import csv_of, present_requests
 from stowplan_autoscaling.questions.tune.result import Note
 from stowplan_autoscaling.questions.tune.sizing import sizing_of
 from stowplan_autoscaling.questions.tune.unpatched import operator_notes
-from stowplan_autoscaling.questions.tune.usage import DAY, ContainerUse, Lookback, ResourceUse, WorkloadUse
 from stowplan_autoscaling.tuning import Rules
 from stowplan_operator.planning import Tuning, tune
 from support.recorded_cluster import container, hpa

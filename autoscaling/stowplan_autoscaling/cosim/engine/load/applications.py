@@ -15,6 +15,7 @@ from stowplan_autoscaling.cosim.loading.checks.run_times import annotated_run_ti
 from stowplan_autoscaling.cosim.loading.owners import at, entries, pod_spec_in
 from stowplan_autoscaling.cosim.loading.preparing.freezing import is_kept
 from stowplan_autoscaling.inputs.keys import BATCH, Key
+from stowplan_autoscaling.supply.cluster_autoscaler.pods import is_local
 
 if TYPE_CHECKING:
     from stowplan_autoscaling.cosim.loading.load import LoadedSimulation
@@ -170,9 +171,3 @@ def _container(
         pull_policy=manifest.get("imagePullPolicy") or None,
         pre_stop=max(sleep, 0) * SECOND if isinstance(sleep, int) else 0,
     )
-
-
-def is_local(volume: Mapping[str, Any]) -> bool:
-    """Return whether a volume is a hostPath or a disk emptyDir (kubernetes-sigs/cluster-autoscaler pkg/utils/drain)."""
-    empty = volume.get("emptyDir")
-    return "hostPath" in volume or (isinstance(empty, Mapping) and empty.get("medium") != "Memory")

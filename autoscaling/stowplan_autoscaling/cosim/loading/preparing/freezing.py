@@ -5,7 +5,7 @@
 | an autoscaler without its target, its metric or a known load | left out |
 | an autoscaler with a trigger that KEDA cannot build, or that is not known | left out |
 | a CronJob whose schedule cannot be read | left out |
-| pods whose controller is not simulated | marked `KEPT`: `cosim.kept_pods` replaces one that is evicted |
+| pods whose controller is not simulated | marked `KEPT`: `cosim.engine.kept_pods` replaces one that is evicted |
 | a running Job without an owner or a run time | marked `KEPT`: its pods never finish |
 | pods of another scheduler | the default profile places their replacements |
 | pods of Kubernetes' own gangs | a profile places their replacements one by one |

@@ -15,7 +15,7 @@ from stowplan_autoscaling.cosim.results.event_reasons import Weight
 from stowplan_autoscaling.cosim.results.quotes import opening_of
 from stowplan_autoscaling.inputs.keys import Key
 from stowplan_autoscaling.questions.fitting.snapshot import Object, controller_key, created_at
-from stowplan_autoscaling.questions.place.order import MIRROR_ANNOTATION
+from stowplan_autoscaling.supply.cluster_autoscaler.pods import MIRROR
 
 from .event import STATUS_SOURCE, Event, read_event, subject_key, text_in
 from .statuses import is_worth_hearing, status_events
@@ -72,7 +72,7 @@ class EventKeeper:
         metadata = at(value, "metadata")
         outdated = _outdated_reasons(value) if value["kind"] == "Pod" else frozenset[str]()
         # The kubelet's Events about a static pod have the UID that its mirror pod keeps in this annotation.
-        uid = text_in(at(metadata, "annotations"), MIRROR_ANNOTATION) or text_in(metadata, "uid")
+        uid = text_in(at(metadata, "annotations"), MIRROR) or text_in(metadata, "uid")
         is_terminating = value["kind"] == "Pod" and bool(metadata.get("deletionTimestamp"))
         subject = _Subject(uid=uid, created=created_at(value), outdated=outdated, is_terminating_pod=is_terminating)
         self._subjects[subject_key(value["kind"], metadata)] = subject

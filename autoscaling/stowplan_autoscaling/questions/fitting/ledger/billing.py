@@ -11,20 +11,20 @@ import numpy as np
 
 from stowplan_autoscaling.cosim.loading.known import labels_of_node
 from stowplan_autoscaling.cosim.loading.owners import at
+from stowplan_autoscaling.cosim.loading.queries.amounts import COMPUTE, CPU, GPUS, MEMORY, PODS
 from stowplan_autoscaling.cosim.loading.queries.node_prices import initial_rate, priced_nodes
-from stowplan_autoscaling.cosim.results.allocation import COST_POINTS, Share, idle_of
+from stowplan_autoscaling.cosim.results.allocation import COST_POINTS, Share, idle_of, with_unallocated
 from stowplan_autoscaling.cosim.results.ledger import Entry, Ledger
 from stowplan_autoscaling.cosim.results.levels import rounded
 from stowplan_autoscaling.inputs.ecosystem.clouds import is_serverless
 from stowplan_autoscaling.inputs.formats.amounts import HOURS_PER_MONTH
 from stowplan_autoscaling.inputs.keys import Key
+from stowplan_autoscaling.inputs.prices.shares import price_share
 from stowplan_autoscaling.questions.fitting.history import Floats, History
 from stowplan_autoscaling.questions.fitting.jobs.pod_runs import PodRun
 from stowplan_autoscaling.questions.fitting.node_traits import SAME_SIZE, node_traits, size_distance
 from stowplan_autoscaling.questions.fitting.nodes.counts import RecordedNode, recorded_cost
 from stowplan_autoscaling.questions.fitting.snapshot import Object
-from stowplan_autoscaling.questions.judge.pricing.placement import COMPUTE, CPU, GPUS, MEMORY, PODS
-from stowplan_autoscaling.questions.runs.measures.footprints import price_share, with_unallocated
 
 from .holders import Holder, Window, as_amounts, recorded_holders
 from .snapshot_facts import LabelSet, SnapshotFacts, stated_amounts

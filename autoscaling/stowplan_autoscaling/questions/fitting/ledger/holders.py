@@ -10,6 +10,7 @@ from typing import Final, NamedTuple
 
 import numpy as np
 
+from stowplan_autoscaling.cosim.loading.queries.amounts import COMPUTE, PODS
 from stowplan_autoscaling.cosim.results.allocation import COST_POINTS
 from stowplan_autoscaling.inputs.gpus import cards_of
 from stowplan_autoscaling.inputs.keys import Key
@@ -19,7 +20,6 @@ from stowplan_autoscaling.questions.fitting.history import held as last_known
 from stowplan_autoscaling.questions.fitting.jobs.pod_runs import RESERVED_FACTS, PodRun
 from stowplan_autoscaling.questions.fitting.snapshot import owner_key
 from stowplan_autoscaling.questions.fitting.workloads import by_container
-from stowplan_autoscaling.questions.judge.pricing.placement import COMPUTE, PODS
 
 UNKNOWN_NODE: Final = ""
 

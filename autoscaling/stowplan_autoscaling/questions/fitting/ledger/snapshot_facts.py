@@ -10,6 +10,8 @@ import numpy as np
 
 from stowplan_autoscaling.cosim.loading.dumps.stand_ins import stateful_set_of
 from stowplan_autoscaling.cosim.loading.owners import at, entries, long_running, template_in
+from stowplan_autoscaling.cosim.loading.queries.amounts import GPUS, PODS
+from stowplan_autoscaling.cosim.loading.queries.placement import Placement
 from stowplan_autoscaling.cosim.loading.workloads.pool_use import pod_of
 from stowplan_autoscaling.cosim.results.allocation import COST_POINTS
 from stowplan_autoscaling.inputs.keys import REPLICATED, Key
@@ -23,7 +25,6 @@ from stowplan_autoscaling.questions.fitting.snapshot import (
     created_at,
     key_of,
 )
-from stowplan_autoscaling.questions.judge.pricing.placement import GPUS, PODS, Placement
 from stowplan_scheduler.quantity import NANOS
 from stowplan_scheduler.resources import pod_requests
 

@@ -8,11 +8,11 @@ import numpy as np
 from msgspec.structs import replace
 
 from stowplan_autoscaling.questions.fitting.history import Floats, History
-from stowplan_autoscaling.questions.fitting.levels import workload_levels
+from stowplan_autoscaling.questions.fitting.levels.records import HOUR, STEP, Levels, unpacked
+from stowplan_autoscaling.questions.fitting.levels.reducing import workload_levels
 from stowplan_autoscaling.questions.fitting.snapshot import Object
-from stowplan_autoscaling.questions.plan.peak.levels import HOUR, STEP, Levels, unpacked
-from stowplan_autoscaling.questions.tune.usage import ContainerUse, Lookback
 
+from .records import ContainerUse, Lookback
 from .usual_level import level_for_a_raise
 
 

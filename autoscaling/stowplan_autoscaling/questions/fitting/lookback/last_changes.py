@@ -21,7 +21,8 @@ from stowplan_autoscaling.questions.fitting.snapshot import (
     seconds_of,
     target_key,
 )
-from stowplan_autoscaling.questions.tune.usage import DAY, WEEK, LastChange
+
+from .records import DAY, WEEK, LastChange
 
 _HPA: Final = "HorizontalPodAutoscaler"
 _SAME: Final = 1e-3

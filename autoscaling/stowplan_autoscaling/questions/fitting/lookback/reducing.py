@@ -28,7 +28,9 @@ from stowplan_autoscaling.questions.fitting.snapshot import (
 )
 from stowplan_autoscaling.questions.fitting.usage.memory import still_grows
 from stowplan_autoscaling.questions.fitting.workloads import by_container
-from stowplan_autoscaling.questions.tune.usage import (
+
+from .last_changes import LastChanges, created_at
+from .records import (
     DAY,
     USUAL,
     WHOLE_DAY,
@@ -40,8 +42,6 @@ from stowplan_autoscaling.questions.tune.usage import (
     memory_use,
     peak_cores,
 )
-
-from .last_changes import LastChanges, created_at
 from .usual_level import ReplicaSets, comes_back, level_for_a_raise
 
 _KINDS: Final = frozenset({*ROLLING, "CronJob"})

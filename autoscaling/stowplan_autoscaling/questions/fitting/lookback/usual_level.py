@@ -14,7 +14,8 @@ import numpy as np
 from stowplan_autoscaling.inputs.keys import Key
 from stowplan_autoscaling.questions.fitting.history import Floats, Series
 from stowplan_autoscaling.questions.fitting.snapshot import owner_key
-from stowplan_autoscaling.questions.tune.usage import DAY
+
+from .records import DAY
 
 _NEAR: Final = 0.8
 """Usage of this share of a level has reached it."""

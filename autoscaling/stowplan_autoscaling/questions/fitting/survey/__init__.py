@@ -1,1 +1,1 @@
-"""Add to the survey of a snapshot: its symptoms, its last usage and its other schedulers."""
+"""Add to the survey of a snapshot what its history shows, and the other schedulers that its pods name."""

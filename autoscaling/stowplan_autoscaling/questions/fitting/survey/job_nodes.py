@@ -15,10 +15,18 @@ from typing import TYPE_CHECKING, Final, NamedTuple
 import numpy as np
 from msgspec.structs import replace
 
+from stowplan_autoscaling.cosim.loading.queries.amounts import amounts_of, size_of
+from stowplan_autoscaling.cosim.loading.queries.packing import (
+    asks_for_own_node,
+    is_packable,
+    keeps_empty_nodes,
+    removal_timer,
+)
+from stowplan_autoscaling.cosim.loading.queries.placement import Placement
 from stowplan_autoscaling.cosim.results.findings import finding
 from stowplan_autoscaling.cosim.results.report import Finding, FindingCost
 from stowplan_autoscaling.inputs.formats.amounts import HOURS_PER_MONTH
-from stowplan_autoscaling.inputs.keys import LONG_RUNNING, Key
+from stowplan_autoscaling.inputs.keys import LONG_RUNNING, Key, runs_on_every_node
 from stowplan_autoscaling.inputs.spec.values import format_duration
 from stowplan_autoscaling.questions.fitting.history import Floats, History
 from stowplan_autoscaling.questions.fitting.jobs.one_off_pods import OneOffPods
@@ -26,15 +34,6 @@ from stowplan_autoscaling.questions.fitting.jobs.pod_runs import PodRun
 from stowplan_autoscaling.questions.fitting.ledger.holders import as_amounts
 from stowplan_autoscaling.questions.fitting.nodes.counts import RecordedNode
 from stowplan_autoscaling.questions.fitting.snapshot import Object, Owners
-from stowplan_autoscaling.questions.judge.pricing.packing import (
-    asks_for_own_node,
-    is_packable,
-    keeps_empty_nodes,
-    removal_timer,
-)
-from stowplan_autoscaling.questions.judge.pricing.placement import Placement, size_of
-from stowplan_autoscaling.questions.runs.measures.footprints import amounts_of
-from stowplan_autoscaling.questions.runs.measures.pool_use import runs_on_every_node
 
 if TYPE_CHECKING:
     from stowplan_autoscaling.cosim.loading.load import LoadedSimulation

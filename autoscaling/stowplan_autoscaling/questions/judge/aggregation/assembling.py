@@ -14,6 +14,7 @@ from stowplan_autoscaling.cosim.loading.pools.group_objects import added_groups,
 from stowplan_autoscaling.cosim.loading.queries.placeholders import placeholders_of
 from stowplan_autoscaling.cosim.results.backtest import Backtest
 from stowplan_autoscaling.cosim.results.checks import CheckReport
+from stowplan_autoscaling.cosim.results.directory import COMPARISON_SCHEMA
 from stowplan_autoscaling.cosim.results.survey import SurveyedNode, read_incidents, read_pool_sizes
 from stowplan_autoscaling.cosim.results.undo import read_undo
 from stowplan_autoscaling.inputs.keys import Key
@@ -58,7 +59,6 @@ from stowplan_autoscaling.questions.judge.verdicts.workloads import has_fewer_re
 from stowplan_autoscaling.questions.runs.executors.cell import Cell
 from stowplan_autoscaling.questions.runs.measuring import Measures, RunCurve
 from stowplan_autoscaling.questions.runs.storage.comparison import (
-    SCHEMA,
     Band,
     CandidateReport,
     ComparisonReport,
@@ -118,7 +118,7 @@ def judged_runs(
     rehearsals: Mapping[str, Rehearsal | None] | None,
     control_runs: Mapping[str, Mapping[int, Measures] | None] | None,
 ) -> tuple[ComparisonReport, Recommendation]:
-    """Return the comparison without its summary, and what that is worded from. See `experiment.report_of`."""
+    """Return the comparison without its summary, and what that is worded from. See `plan.reporting`."""
     names = [candidate.name for candidate in plan.candidates]
     whole = plan.whole
     changed = changes_of(whole)
@@ -255,7 +255,7 @@ def judged_runs(
     )
     recommendation = Recommendation(evidence, has_results=bool(found))
     report = ComparisonReport(
-        schema=SCHEMA,
+        schema=COMPARISON_SCHEMA,
         name=plan.name,
         is_complete=is_complete,
         start=format_time(spec.start),

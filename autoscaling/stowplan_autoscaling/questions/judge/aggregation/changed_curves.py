@@ -7,9 +7,9 @@ from typing import Final
 
 import numpy as np
 
+from stowplan_autoscaling.base.text.amounts import counted
 from stowplan_autoscaling.cosim.results.levels import rounded
 from stowplan_autoscaling.inputs.keys import Key
-from stowplan_autoscaling.questions.judge.amounts import counted
 from stowplan_autoscaling.questions.runs.measuring import Measures, RunCurve
 
 READY: Final = "changedReady"

@@ -10,6 +10,7 @@ import msgspec
 
 from stowplan_autoscaling.cosim.results.checks import CheckReport
 from stowplan_autoscaling.cosim.results.coverage import ChangeCoverage, Coverage
+from stowplan_autoscaling.cosim.results.directory import COMPARISON_SCHEMA
 from stowplan_autoscaling.cosim.results.report import KUBERNETES
 from stowplan_autoscaling.cosim.results.review import (
     ObjectChange,
@@ -28,7 +29,6 @@ from stowplan_autoscaling.questions.judge.confidence.coverage import report_of
 from stowplan_autoscaling.questions.judge.verdicts.judge import static_rulings
 from stowplan_autoscaling.questions.judge.verdicts.later_cost import beside_replay, cost_rulings
 from stowplan_autoscaling.questions.runs.storage.comparison import (
-    SCHEMA,
     CandidateReport,
     ComparisonReport,
     OriginReport,
@@ -204,7 +204,7 @@ def without_runs(
     reasons = (*(finding.message for finding in review.findings), *(gap.reason for gap in gaps))
     ranking = Rank(candidate=baseline, status="baseline"), Rank(candidate=candidate, status=status)
     return ComparisonReport(
-        schema=SCHEMA,
+        schema=COMPARISON_SCHEMA,
         name=name,
         is_complete=True,
         start=format_time(0),

@@ -8,11 +8,11 @@ from typing import TYPE_CHECKING, Final
 
 from msgspec.structs import asdict, replace
 
+from stowplan_autoscaling.base.text.amounts import counted, money
 from stowplan_autoscaling.cosim.results.findings import finding, sentence
 from stowplan_autoscaling.inputs.formats.amounts import HOURS_PER_MONTH
 from stowplan_autoscaling.inputs.spec.errors import some_of
 from stowplan_autoscaling.inputs.spec.gaps import new_gap
-from stowplan_autoscaling.questions.judge.amounts import counted, money
 from stowplan_autoscaling.questions.runs.storage.comparison import Finding
 
 if TYPE_CHECKING:

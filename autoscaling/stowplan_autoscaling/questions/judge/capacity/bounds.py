@@ -11,12 +11,13 @@ import numpy as np
 from stowplan_autoscaling.cluster.admission.pod_usage import usage_of_spec
 from stowplan_autoscaling.cluster.objects.quota import NOT_TERMINATING, TERMINATING, ScopeRequirement
 from stowplan_autoscaling.cosim.loading.owners import job_spec_in
+from stowplan_autoscaling.cosim.loading.queries.amounts import CPU, MEMORY, PODS, amounts_of, size_of
 from stowplan_autoscaling.cosim.loading.queries.limits import limits_of
+from stowplan_autoscaling.cosim.loading.queries.placement import Placement
 from stowplan_autoscaling.cosim.loading.typed import typed_object
+from stowplan_autoscaling.inputs.keys import runs_on_every_node
 from stowplan_autoscaling.questions.judge.pricing.kept_nodes import cluster_bounds
-from stowplan_autoscaling.questions.judge.pricing.placement import CPU, MEMORY, PODS, Placement, size_of
-from stowplan_autoscaling.questions.runs.measures.footprints import amounts_of
-from stowplan_autoscaling.questions.runs.measures.pool_use import is_autoscaled, runs_on_every_node
+from stowplan_autoscaling.questions.runs.measures.pool_use import is_autoscaled
 from stowplan_scheduler.quantity import NANOS, parse_quantity
 
 if TYPE_CHECKING:

@@ -12,11 +12,9 @@ from msgspec.structs import replace
 from stowplan_autoscaling.cluster.controllers.deployment.arithmetic import max_surge
 from stowplan_autoscaling.cosim.loading.changed_fields import is_lower
 from stowplan_autoscaling.cosim.loading.owners import at, entries
+from stowplan_autoscaling.cosim.loading.queries.amounts import PODS, amounts_of
 from stowplan_autoscaling.cosim.loading.typed import typed_object
-from stowplan_autoscaling.inputs.keys import BATCH, REPLICATED, Key
-from stowplan_autoscaling.questions.judge.pricing.placement import PODS
-from stowplan_autoscaling.questions.runs.measures.footprints import amounts_of
-from stowplan_autoscaling.questions.runs.measures.pool_use import runs_on_every_node
+from stowplan_autoscaling.inputs.keys import BATCH, REPLICATED, Key, runs_on_every_node
 
 from .bounds import Quota, Room, most_capacity, parallel_pods, pool_bounds, quota_bounds
 from .scaling import Scaling

@@ -8,13 +8,14 @@ from typing import TYPE_CHECKING
 import numpy as np
 
 from stowplan_autoscaling.cosim.loading.owners import target_of
+from stowplan_autoscaling.cosim.loading.queries.amounts import CPU, size_of
+from stowplan_autoscaling.cosim.loading.queries.placement import Placement
 from stowplan_autoscaling.cosim.loading.queries.replicas import replica_bounds
 from stowplan_autoscaling.cosim.loading.workloads.autoscalers import autoscaler_of, scaled_object_of
 from stowplan_autoscaling.cosim.loading.workloads.schedules import schedules_of
 from stowplan_autoscaling.demand.hpa.defaults import default_hpa
 from stowplan_autoscaling.demand.keda.hpa import hpa_of
 from stowplan_autoscaling.demand.keda.validation import check_scaled_object
-from stowplan_autoscaling.questions.judge.pricing.placement import CPU, Placement, size_of
 from stowplan_scheduler.quantity import NANOS, parse_quantity
 
 if TYPE_CHECKING:

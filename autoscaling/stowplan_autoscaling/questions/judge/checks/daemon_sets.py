@@ -7,16 +7,16 @@ from typing import TYPE_CHECKING, Final, NamedTuple
 
 from msgspec.structs import replace
 
+from stowplan_autoscaling.base.text.amounts import counted
 from stowplan_autoscaling.cosim.engine.diagnosis.launches import selects
+from stowplan_autoscaling.cosim.loading.queries.placement import may_run
 from stowplan_autoscaling.cosim.results.findings.causes.constraint import Constraint
 from stowplan_autoscaling.inputs.ecosystem.clouds import CLOUDS
 from stowplan_autoscaling.inputs.spec.errors import some_of
-from stowplan_autoscaling.questions.judge.amounts import counted
 from stowplan_scheduler.tolerations import find_untolerated_taint
 
 from .failures import failed_check
 from .references import may_be_off
-from .static import may_run
 
 if TYPE_CHECKING:
     from stowplan_autoscaling.cosim.engine.rehearsals.rebuilt import RebuiltCluster

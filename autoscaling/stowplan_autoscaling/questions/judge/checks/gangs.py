@@ -6,12 +6,12 @@ from collections import Counter
 from collections.abc import Iterator
 from typing import TYPE_CHECKING
 
+from stowplan_autoscaling.base.text.amounts import counted
 from stowplan_autoscaling.cosim.loading.owners import at
 from stowplan_autoscaling.cosim.loading.queries.replicas import replica_bounds
 from stowplan_autoscaling.cosim.results.report import Finding
 from stowplan_autoscaling.cosim.results.review import StaticFinding
 from stowplan_autoscaling.inputs.keys import REPLICATED
-from stowplan_autoscaling.questions.judge.amounts import counted
 from stowplan_scheduler.gangs import LABEL
 
 from .failures import stated_check

@@ -9,6 +9,7 @@ from typing import TYPE_CHECKING, Final
 
 from msgspec.structs import replace
 
+from stowplan_autoscaling.base.text.amounts import counted
 from stowplan_autoscaling.cosim.engine.rehearsals.caps import can_add, with_wider_caps, without_caps
 from stowplan_autoscaling.cosim.engine.rehearsals.next_release import CongestedError
 from stowplan_autoscaling.cosim.engine.rehearsals.rebuilt import RebuiltCluster, Shortfall
@@ -36,7 +37,6 @@ from stowplan_autoscaling.inputs.spec.gaps import new_gap, unplaced_gap
 from stowplan_autoscaling.questions.diff.exercised import chooses_other_nodes, edited_pools, is_exercised
 from stowplan_autoscaling.questions.diff.restarts import outdated_nodes
 from stowplan_autoscaling.questions.diff.scheduling import scheduling_change
-from stowplan_autoscaling.questions.judge.amounts import counted
 from stowplan_scheduler.names import ZONE_LABEL
 from stowplan_scheduler.resources import pod_requests
 

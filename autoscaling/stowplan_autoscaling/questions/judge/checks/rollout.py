@@ -9,6 +9,7 @@ from typing import TYPE_CHECKING, Final, NamedTuple
 
 from msgspec.structs import replace
 
+from stowplan_autoscaling.base.text.amounts import counted
 from stowplan_autoscaling.cluster.controllers.deployment.arithmetic import canary_surge
 from stowplan_autoscaling.cosim.engine.rehearsals.next_release import CongestedError, Holdup, ReleaseRehearsal
 from stowplan_autoscaling.cosim.engine.rehearsals.rollout_course import MeasuredRehearsal
@@ -32,7 +33,6 @@ from stowplan_autoscaling.inputs.needs import ONE_POD
 from stowplan_autoscaling.inputs.spec.gaps import missing_node_gap, new_gap
 from stowplan_autoscaling.inputs.spec.recording import Gap
 from stowplan_autoscaling.questions.diff.cluster_checks import sends_requests
-from stowplan_autoscaling.questions.judge.amounts import counted
 from stowplan_scheduler.objects import Affinity, claim_keys
 from stowplan_scheduler.quantity import parse_quantity
 from stowplan_scheduler.resources import pod_requests

@@ -7,13 +7,13 @@ from __future__ import annotations
 
 from collections.abc import Iterable, Iterator, Sequence
 
+from stowplan_autoscaling.base.text.amounts import counted
 from stowplan_autoscaling.cosim.edits.edit import Identity, Object, ObjectEdit
 from stowplan_autoscaling.cosim.loading.changed_fields import changed_checksums, changed_fields
 from stowplan_autoscaling.cosim.loading.owners import controller_in, dig
 from stowplan_autoscaling.cosim.results.review import LOSS, StaticFinding
 from stowplan_autoscaling.inputs.spec.errors import some_of
 from stowplan_autoscaling.questions.diff.risky_values import is_gradual, strategy_of
-from stowplan_autoscaling.questions.judge.amounts import counted
 
 
 def deleted_jobs(edits: Iterable[ObjectEdit], cluster: Sequence[Object], candidate: str) -> Iterator[StaticFinding]:

@@ -9,6 +9,7 @@ from stowplan_autoscaling.cosim.loading.changed_fields import is_running
 from stowplan_autoscaling.cosim.loading.owners import at, controller_in, job_spec_in, target_of
 from stowplan_autoscaling.cosim.loading.preparing.devices import given_devices
 from stowplan_autoscaling.cosim.loading.queries.placeholders import placeholders_of
+from stowplan_autoscaling.cosim.loading.queries.placement import may_run
 from stowplan_autoscaling.cosim.loading.typed import typed_object
 from stowplan_autoscaling.cosim.loading.workloads.pool_use import pod_of, problem_of
 from stowplan_autoscaling.cosim.results.first_fixes import SHARED_NODES
@@ -17,8 +18,6 @@ from stowplan_autoscaling.inputs.keys import BATCH
 from stowplan_autoscaling.inputs.scaler_metrics import SCALER_KINDS
 from stowplan_autoscaling.inputs.spec.errors import some_of
 from stowplan_autoscaling.questions.diff.scheduling import profiles_by_workload
-
-from .static import may_run
 
 if TYPE_CHECKING:
     from stowplan_autoscaling.cosim.loading.load import LoadedSimulation

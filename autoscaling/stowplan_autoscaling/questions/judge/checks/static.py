@@ -17,6 +17,7 @@ import msgspec
 from msgspec.structs import replace
 
 from stowplan_autoscaling.base.kernel import Kernel
+from stowplan_autoscaling.base.text.amounts import counted
 from stowplan_autoscaling.cluster.admission import Admission
 from stowplan_autoscaling.cluster.admission.pod_usage import tracked_for_pods
 from stowplan_autoscaling.cluster.api_server import ApiServer
@@ -40,6 +41,7 @@ from stowplan_autoscaling.cosim.loading.preparing.devices import given_devices
 from stowplan_autoscaling.cosim.loading.preparing.needs import desired_healthy
 from stowplan_autoscaling.cosim.loading.providers.possible_nodes import may_get_new_node
 from stowplan_autoscaling.cosim.loading.queries.job_groups import placeholder_groups
+from stowplan_autoscaling.cosim.loading.queries.placement import may_run
 from stowplan_autoscaling.cosim.loading.queries.replicas import replica_bounds
 from stowplan_autoscaling.cosim.loading.typed import typed_object
 from stowplan_autoscaling.cosim.loading.workloads.pool_use import problem_of
@@ -54,13 +56,11 @@ from stowplan_autoscaling.inputs.keys import BATCH, LONG_RUNNING, ORDERED, REPLI
 from stowplan_autoscaling.inputs.needs import ONE_POD
 from stowplan_autoscaling.inputs.spec.timeline import RunPod
 from stowplan_autoscaling.inputs.storage.drivers import terms_of
-from stowplan_autoscaling.questions.judge.amounts import counted
 from stowplan_autoscaling.supply.pools import HOSTNAME_LABEL, node_of
 from stowplan_scheduler.objects import Affinity, PersistentVolume, claim_keys
 from stowplan_scheduler.quantity import parse_quantity
 from stowplan_scheduler.resources import pod_requests
-from stowplan_scheduler.selectors import node_selector_term_matches, required_node_affinity_matches
-from stowplan_scheduler.tolerations import find_untolerated_taint
+from stowplan_scheduler.selectors import node_selector_term_matches
 
 from .claim_quotas import refused_claims
 from .dependencies import Dependencies, Dependency
@@ -87,7 +87,6 @@ _UNKNOWN_POOLS: Final = (
     "type-not-known",
 )
 """With these gaps, the cluster may launch nodes that no simulated pool has."""
-_PASSING_TAINTS: Final = ("node.kubernetes.io/", "karpenter.sh/disrupted", "ToBeDeletedByClusterAutoscaler")
 
 
 class _Failure(NamedTuple):
@@ -615,17 +614,6 @@ def _shortage(requests: Mapping[str, int], node: Node, taken: Counter[str]) -> s
     return next(
         (name for name, wanted in requests.items() if wanted + taken[name] > parse_quantity(has.get(name, 0))), ""
     )
-
-
-def may_run(pod: Pod, node: Node) -> bool:
-    """Return whether the labels and the lasting taints of a node allow a pod."""
-    taints = [each for each in node.spec.taints if not each.key.startswith(_PASSING_TAINTS)]
-    if pod.spec.node_name:
-        return pod.spec.node_name == node.metadata.name
-    if find_untolerated_taint(taints, pod.spec.tolerations) is not None:
-        return False
-    affinity = None if pod.spec.affinity is None else pod.spec.affinity.node_affinity
-    return required_node_affinity_matches(pod.spec.node_selector, affinity, node.metadata.labels, node.metadata.name)
 
 
 def _spread_keys(pod: Pod) -> list[str]:

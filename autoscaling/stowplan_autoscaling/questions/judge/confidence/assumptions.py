@@ -5,6 +5,7 @@ from __future__ import annotations
 from collections.abc import Iterator, Sequence
 from typing import TYPE_CHECKING, Final
 
+from stowplan_autoscaling.base.text.amounts import share_of
 from stowplan_autoscaling.base.text.durations import seconds
 from stowplan_autoscaling.base.text.terms import Term, field_advice
 from stowplan_autoscaling.cosim.loading.owners import at
@@ -18,7 +19,6 @@ from stowplan_autoscaling.inputs.prices.generic import SPOT_DISCOUNT, inferred
 from stowplan_autoscaling.inputs.spec.errors import some_of
 from stowplan_autoscaling.inputs.spec.measures import split_metric
 from stowplan_autoscaling.inputs.spec.timeline import LoseNode
-from stowplan_autoscaling.questions.judge.amounts import share_of
 from stowplan_autoscaling.questions.judge.verdicts.outcomes import FOOTPRINT
 from stowplan_autoscaling.supply.pools import INSTANCE_TYPE_LABEL, SPOT
 from stowplan_scheduler.quantity import NANOS, parse_quantity

@@ -7,6 +7,7 @@ from typing import TYPE_CHECKING, Final
 
 from msgspec.structs import replace
 
+from stowplan_autoscaling.base.text.amounts import share_of
 from stowplan_autoscaling.base.text.terms import Term, field_advice
 from stowplan_autoscaling.cosim.loading.checks.run_times import RUN_TIME, without_run_time
 from stowplan_autoscaling.cosim.loading.owners import Owners, at, entries
@@ -22,7 +23,6 @@ from stowplan_autoscaling.inputs.spec.group_edits import GroupEdit
 from stowplan_autoscaling.questions.diff.memory_metrics import off_memory
 from stowplan_autoscaling.questions.diff.other_controllers import owner_assumptions, sidecar_assumptions
 from stowplan_autoscaling.questions.diff.restarts import outdated_nodes
-from stowplan_autoscaling.questions.judge.amounts import share_of
 from stowplan_autoscaling.questions.runs.monthly.weekdays import days_seen
 from stowplan_scheduler.config import default_configuration
 from stowplan_scheduler.quantity import NANOS, parse_quantity

@@ -8,6 +8,7 @@ from typing import TYPE_CHECKING, Final
 import numpy as np
 from msgspec.structs import replace
 
+from stowplan_autoscaling.base.text.amounts import percent
 from stowplan_autoscaling.base.text.terms import field_advice
 from stowplan_autoscaling.cosim.loading.changed_fields import is_running
 from stowplan_autoscaling.cosim.loading.typed import OWN_READERS
@@ -22,7 +23,6 @@ from stowplan_autoscaling.questions.diff.effects import Changes, changes_between
 from stowplan_autoscaling.questions.diff.headroom import without_unused_headroom
 from stowplan_autoscaling.questions.diff.memory_metrics import off_memory
 from stowplan_autoscaling.questions.diff.unread_kinds import unread_gaps
-from stowplan_autoscaling.questions.judge.amounts import percent
 
 from .differences import advise_on_differences, describe_difference
 from .misfits import Runs, could_change_verdict, is_evicted_more, missed_peaks

@@ -5,10 +5,10 @@ from __future__ import annotations
 from collections.abc import Iterator
 from typing import TYPE_CHECKING, Final
 
+from stowplan_autoscaling.base.text.amounts import counted
 from stowplan_autoscaling.base.text.durations import seconds
 from stowplan_autoscaling.cosim.results.notes import Note, note
 from stowplan_autoscaling.inputs.spec.node_starts import DEFAULT_TIMES, used_measurements
-from stowplan_autoscaling.questions.judge.amounts import counted
 
 if TYPE_CHECKING:
     from stowplan_autoscaling.inputs.spec.recording import Timing

@@ -5,11 +5,11 @@ from __future__ import annotations
 from collections.abc import Iterator, Sequence
 from typing import TYPE_CHECKING, Final
 
+from stowplan_autoscaling.base.text.amounts import counted
 from stowplan_autoscaling.base.text.reader_role import BIND_READER_ROLE
 from stowplan_autoscaling.cosim.results.checks import CheckReport
 from stowplan_autoscaling.inputs.config_maps import AUTOSCALER_STATUS
 from stowplan_autoscaling.inputs.spec.gaps import new_gap
-from stowplan_autoscaling.questions.judge.amounts import counted
 
 if TYPE_CHECKING:
     from stowplan_autoscaling.cosim.loading.load import LoadedSimulation

@@ -10,12 +10,13 @@ from typing import TYPE_CHECKING
 
 from msgspec.structs import replace
 
+from stowplan_autoscaling.cosim.loading.queries.amounts import CPU, MEMORY
 from stowplan_autoscaling.cosim.loading.queries.cpu_targets import cpu_targets
+from stowplan_autoscaling.cosim.loading.queries.placement import Placement
 from stowplan_autoscaling.cosim.results.allocation import BYTES_PER_CORE
 from stowplan_autoscaling.cosim.results.levels import rounded
 from stowplan_autoscaling.questions.runs.storage.comparison import GatedRise
 
-from .placement import CPU, MEMORY, Placement
 from .recorded import RecordedCluster
 
 if TYPE_CHECKING:

@@ -10,17 +10,18 @@ from typing import TYPE_CHECKING, Final
 import numpy as np
 from numpy.typing import NDArray
 
+from stowplan_autoscaling.cosim.loading.queries.amounts import COMPUTE, CPU, GPUS, MEMORY, amounts_of
 from stowplan_autoscaling.inputs.formats.amounts import HOURS_PER_MONTH
 from stowplan_autoscaling.inputs.keys import REPLICATED, Key
+from stowplan_autoscaling.inputs.prices.shares import RATES
 from stowplan_autoscaling.questions.diff.restarts import new_jobs
-from stowplan_autoscaling.questions.runs.measures.footprints import RATES, Footprint, amounts_of
+from stowplan_autoscaling.questions.runs.measures.footprints import Footprint
 from stowplan_autoscaling.questions.runs.measures.pool_use import PoolUse, is_autoscaled
 from stowplan_autoscaling.questions.runs.measures.run_tables import Floats
 from stowplan_scheduler.resources import pod_requests
 
 from .fluidity import LEAST_NODES, may_get_own_nodes, share_held_by_requests, title_of, why_not_fluid
 from .holds import PoolHold, pool_holds
-from .placement import COMPUTE, CPU, GPUS, MEMORY
 
 if TYPE_CHECKING:
     from stowplan_autoscaling.questions.diff.effects import Changes

@@ -8,15 +8,16 @@ from typing import TYPE_CHECKING, Final
 
 import numpy as np
 
+from stowplan_autoscaling.cosim.loading.queries.amounts import COMPUTE
+from stowplan_autoscaling.cosim.loading.queries.placement import Placement
 from stowplan_autoscaling.cosim.loading.schema.fields import Use
 from stowplan_autoscaling.cosim.results.levels import rounded
+from stowplan_autoscaling.inputs.keys import runs_on_every_node
+from stowplan_autoscaling.inputs.prices.shares import RATES
 from stowplan_autoscaling.questions.judge.verdicts.statistics import Sample, Weight, weigh
-from stowplan_autoscaling.questions.runs.measures.footprints import RATES
-from stowplan_autoscaling.questions.runs.measures.pool_use import runs_on_every_node
 from stowplan_autoscaling.questions.runs.measures.run_tables import Floats
 
 from .by_requests import RequestPrice
-from .placement import COMPUTE, Placement
 from .recorded import RecordedCluster
 
 if TYPE_CHECKING:

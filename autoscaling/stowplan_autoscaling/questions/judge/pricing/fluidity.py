@@ -11,9 +11,9 @@ from typing import TYPE_CHECKING, Final
 import numpy as np
 
 from stowplan_autoscaling.cosim.loading.owners import at, entries
+from stowplan_autoscaling.cosim.loading.queries.amounts import COMPUTE
+from stowplan_autoscaling.cosim.loading.queries.placement import Placement, required_terms
 from stowplan_autoscaling.supply.pools import HOSTNAME_LABEL
-
-from .placement import COMPUTE, Placement, required_terms
 
 if TYPE_CHECKING:
     from .holds import Kind, PoolHold

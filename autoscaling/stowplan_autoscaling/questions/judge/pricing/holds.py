@@ -12,7 +12,10 @@ import numpy as np
 from numpy.typing import NDArray
 
 from stowplan_autoscaling.cosim.loading.owners import selects
-from stowplan_autoscaling.questions.runs.measures.pool_use import is_autoscaled, runs_on_every_node
+from stowplan_autoscaling.cosim.loading.queries.amounts import COMPUTE, CPU, GPUS, MEMORY, PODS, size_of
+from stowplan_autoscaling.cosim.loading.queries.placement import Placement, required_terms
+from stowplan_autoscaling.inputs.keys import runs_on_every_node
+from stowplan_autoscaling.questions.runs.measures.pool_use import is_autoscaled
 from stowplan_autoscaling.questions.runs.measures.run_tables import Floats
 from stowplan_autoscaling.supply.pools import HOSTNAME_LABEL
 from stowplan_scheduler.quantity import NANOS, parse_quantity
@@ -20,7 +23,6 @@ from stowplan_scheduler.resources import pod_requests
 
 from .commitments import next_node_costs_the_mean
 from .kept_nodes import kept_nodes, least_nodes
-from .placement import COMPUTE, CPU, GPUS, MEMORY, PODS, Placement, required_terms, size_of
 
 if TYPE_CHECKING:
     from stowplan_autoscaling.questions.runs.measures.footprints import Footprint

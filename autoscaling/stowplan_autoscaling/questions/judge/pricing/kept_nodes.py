@@ -10,15 +10,13 @@ import numpy as np
 
 from stowplan_autoscaling.cosim.loading.owners import is_selected_by
 from stowplan_autoscaling.cosim.loading.preparing.needs import desired_healthy
-from stowplan_autoscaling.inputs.spec.node_pools import NEVER
-from stowplan_autoscaling.questions.runs.measures.footprints import amounts_of
-from stowplan_autoscaling.questions.runs.measures.pool_use import runs_on_every_node
+from stowplan_autoscaling.cosim.loading.queries.amounts import COMPUTE, amounts_of
+from stowplan_autoscaling.cosim.loading.queries.packing import cause_of_node
+from stowplan_autoscaling.cosim.loading.queries.placement import Placement
+from stowplan_autoscaling.inputs.keys import runs_on_every_node
 from stowplan_autoscaling.questions.runs.measures.run_tables import Floats
 from stowplan_autoscaling.supply.cluster_autoscaler.pods import SAFE_TO_EVICT
-from stowplan_autoscaling.supply.cluster_autoscaler.scale_down.eligibility import is_disabled
 from stowplan_autoscaling.supply.karpenter.labels import DO_NOT_DISRUPT, TRUE
-
-from .placement import COMPUTE, GPUS, Placement
 
 if TYPE_CHECKING:
     from stowplan_autoscaling.cosim.loading.load import LoadedSimulation
@@ -84,26 +82,3 @@ def _annotation_of(placement: Placement, name: str) -> str:
     if placement.loaded.spec.supply.cluster_autoscaler is not None:
         return "safe-to-evict" if annotations.get(SAFE_TO_EVICT) == "false" else ""
     return "do-not-disrupt" if annotations.get(DO_NOT_DISRUPT) == TRUE else ""
-
-
-def cause_of_node(placement: Placement, name: str, requested: Floats, *, is_empty: bool) -> str:
-    """Return the setting of a node or its pool that keeps it while its pods request so much, or ""."""
-    node, pool = placement.nodes[name], placement.pool_of[name].spec
-    if (autoscaler := placement.loaded.spec.supply.cluster_autoscaler) is not None:
-        shares = requested / placement.allocatable[name].clip(min=1e-9)
-        used = shares[GPUS] if placement.allocatable[name][GPUS] else shares[COMPUTE].max()
-        applies = {
-            "scale-down-off": not autoscaler.scale_down_enabled,
-            "scale-down-disabled": is_disabled(node),
-            "utilization-threshold": used > (pool.autoscaling or autoscaler).scale_down_utilization_threshold,
-        }
-    else:
-        reason = "Empty" if is_empty else "Underutilized"
-        budgets = [budget for budget in pool.disruption.budgets if not budget.reasons or reason in budget.reasons]
-        applies = {
-            "do-not-disrupt": node.metadata.annotations.get(DO_NOT_DISRUPT) == TRUE,
-            "consolidation-disabled": pool.disruption.consolidate_after == NEVER,
-            "when-empty": pool.disruption.consolidation_policy == "WhenEmpty" and not is_empty,
-            "disruption-budget": any(budget.nodes in {"0", "0%"} and not budget.schedule for budget in budgets),
-        }
-    return next((cause for cause, is_kept in applies.items() if is_kept), "")

@@ -9,12 +9,12 @@ from typing import TYPE_CHECKING
 
 from stowplan_autoscaling.base.text.terms import Term
 from stowplan_autoscaling.cosim.loading.pools.autoscaler_groups import unmatched_groups
+from stowplan_autoscaling.cosim.loading.queries.amounts import GPUS, amounts_of, size_of
+from stowplan_autoscaling.cosim.loading.queries.placement import Placement
 from stowplan_autoscaling.cosim.loading.workloads.pool_use import problem_of
 from stowplan_autoscaling.inputs.spec.errors import some_of
-from stowplan_autoscaling.questions.runs.measures.footprints import amounts_of
 
 from .costing import Evidence, PriceDoubt
-from .placement import GPUS, Placement, size_of
 
 if TYPE_CHECKING:
     from stowplan_autoscaling.cosim.loading.load import LoadedSimulation

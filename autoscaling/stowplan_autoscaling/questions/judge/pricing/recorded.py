@@ -11,16 +11,16 @@ import numpy as np
 
 from stowplan_autoscaling.cosim.loading.demand.recording import COST, NODES
 from stowplan_autoscaling.cosim.loading.owners import at
+from stowplan_autoscaling.cosim.loading.queries.amounts import size_of
 from stowplan_autoscaling.cosim.loading.queries.node_prices import initial_rate
+from stowplan_autoscaling.cosim.loading.queries.placement import Placement
 from stowplan_autoscaling.cosim.loading.workloads.pool_use import pod_of
 from stowplan_autoscaling.inputs.gpus import is_gpu
-from stowplan_autoscaling.inputs.keys import BATCH, REPLICATED
+from stowplan_autoscaling.inputs.keys import BATCH, REPLICATED, runs_on_every_node
+from stowplan_autoscaling.inputs.prices.shares import RATES
 from stowplan_autoscaling.inputs.spec.timeline import Rollout, RunPod
-from stowplan_autoscaling.questions.runs.measures.footprints import RATES
-from stowplan_autoscaling.questions.runs.measures.pool_use import PoolUse, runs_on_every_node
+from stowplan_autoscaling.questions.runs.measures.pool_use import PoolUse
 from stowplan_autoscaling.questions.runs.measures.run_tables import Floats, Held
-
-from .placement import Placement, size_of
 
 if TYPE_CHECKING:
     from .holds import PoolHold

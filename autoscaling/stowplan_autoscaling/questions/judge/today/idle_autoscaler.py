@@ -9,6 +9,8 @@ import numpy as np
 from msgspec.structs import replace
 
 from stowplan_autoscaling.base.kernel import SECOND
+from stowplan_autoscaling.cosim.loading.queries.amounts import COMPUTE
+from stowplan_autoscaling.cosim.loading.queries.placement import Placement
 from stowplan_autoscaling.cosim.results.event_reasons import FAILED_SCALE_UP
 from stowplan_autoscaling.cosim.results.findings import merged
 from stowplan_autoscaling.cosim.results.findings.causes.traits import Trait
@@ -16,9 +18,8 @@ from stowplan_autoscaling.cosim.results.findings.symptom_code import SYMPTOM
 from stowplan_autoscaling.cosim.results.findings.wording import cause_has, has_trait
 from stowplan_autoscaling.cosim.results.quotes import ClusterMessage, Topic, messages_about
 from stowplan_autoscaling.cosim.results.survey import NodeBlocker, SurveyedNode, read_survey
-from stowplan_autoscaling.questions.judge.pricing.placement import COMPUTE, Placement
+from stowplan_autoscaling.inputs.keys import runs_on_every_node
 from stowplan_autoscaling.questions.judge.pricing.recorded import RecordedCluster
-from stowplan_autoscaling.questions.runs.measures.pool_use import runs_on_every_node
 from stowplan_autoscaling.questions.runs.measures.run_tables import Floats
 
 if TYPE_CHECKING:

@@ -12,6 +12,7 @@ from msgspec.structs import replace
 
 from stowplan_autoscaling.base.kernel import MINUTE
 from stowplan_autoscaling.base.text.clauses import continued
+from stowplan_autoscaling.cosim.loading.queries.placement import Placement
 from stowplan_autoscaling.cosim.results.findings import merged
 from stowplan_autoscaling.cosim.results.findings.causes.nodes import consolidate_after
 from stowplan_autoscaling.cosim.results.findings.edits import Fixes
@@ -20,7 +21,6 @@ from stowplan_autoscaling.cosim.results.kept_charges import KeptCharges, KeptNod
 from stowplan_autoscaling.cosim.results.node_map import NodeMap, read_node_map
 from stowplan_autoscaling.cosim.results.report import Finding, FindingCost, FixEdit
 from stowplan_autoscaling.inputs.keys import LONG_RUNNING, Key
-from stowplan_autoscaling.questions.judge.pricing.placement import Placement
 from stowplan_autoscaling.questions.judge.pricing.recorded import RecordedCluster
 
 from .idle_autoscaler import nodes_of_today

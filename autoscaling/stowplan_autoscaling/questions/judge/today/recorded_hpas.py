@@ -13,6 +13,8 @@ from stowplan_autoscaling.base.kernel import SECOND
 from stowplan_autoscaling.cosim.loading.load import LoadedSimulation
 from stowplan_autoscaling.cosim.loading.manifests import Manifest
 from stowplan_autoscaling.cosim.loading.owners import at, target_of
+from stowplan_autoscaling.cosim.loading.queries.amounts import CPU, MEMORY
+from stowplan_autoscaling.cosim.loading.queries.placement import Placement
 from stowplan_autoscaling.cosim.loading.workloads.autoscalers import autoscaler_of
 from stowplan_autoscaling.cosim.results.findings import finding
 from stowplan_autoscaling.cosim.results.hpa_history import (
@@ -32,7 +34,6 @@ from stowplan_autoscaling.demand.hpa.defaults import DEFAULT_SCALE_UP, default_h
 from stowplan_autoscaling.demand.hpa.objects import DISABLED_POLICY, HPAScalingRules
 from stowplan_autoscaling.inputs.scaler_metrics import SCALER_KINDS
 from stowplan_autoscaling.inputs.spec.timeline import Rollout
-from stowplan_autoscaling.questions.judge.pricing.placement import CPU, MEMORY, Placement
 from stowplan_autoscaling.questions.judge.pricing.recorded import RecordedCluster
 from stowplan_autoscaling.questions.runs.measures.run_tables import Floats, Held
 

@@ -13,7 +13,7 @@ from stowplan_autoscaling.cosim.loading.owners import at, job_spec_in
 from stowplan_autoscaling.cosim.loading.queries.job_groups import runs_by_group
 from stowplan_autoscaling.inputs.cron.errors import ScheduleError
 from stowplan_autoscaling.inputs.cron.schedule import load_zone, parse_schedule
-from stowplan_autoscaling.questions.runs.measures.pool_use import runs_on_every_node
+from stowplan_autoscaling.inputs.keys import runs_on_every_node
 from stowplan_autoscaling.questions.runs.measures.run_tables import Floats, Held
 
 if TYPE_CHECKING:

@@ -8,13 +8,13 @@ from collections.abc import Iterator
 from typing import TYPE_CHECKING, Final
 
 from stowplan_autoscaling.cosim.loading.owners import at, entries, target_of
+from stowplan_autoscaling.cosim.loading.queries.amounts import CPU
 from stowplan_autoscaling.cosim.loading.workloads.autoscalers import scaled_object_of
 from stowplan_autoscaling.cosim.results.findings import finding
 from stowplan_autoscaling.cosim.results.findings.causes.autoscalers import bounds_of
 from stowplan_autoscaling.demand.keda.triggers import ExternalTrigger
 from stowplan_autoscaling.demand.keda.validation import check_scaled_object
 from stowplan_autoscaling.inputs.scaler_metrics import SCALER_KINDS, scaler_metrics, stated_kind
-from stowplan_autoscaling.questions.judge.pricing.placement import CPU
 from stowplan_scheduler.quantity import NANOS, parse_quantity
 
 if TYPE_CHECKING:

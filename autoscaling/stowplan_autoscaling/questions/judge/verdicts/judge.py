@@ -10,11 +10,11 @@ from typing import TYPE_CHECKING, Final, NamedTuple, get_args
 
 from msgspec import structs
 
+from stowplan_autoscaling.base.text.amounts import amount, money
 from stowplan_autoscaling.cosim.results.levels import rounded
 from stowplan_autoscaling.cosim.results.outages import RESTART
 from stowplan_autoscaling.cosim.results.review import REBUILT
 from stowplan_autoscaling.inputs.spec.measures import LOSS_RISKS, MESSAGE_WAIT, family_of, split_metric
-from stowplan_autoscaling.questions.judge.amounts import amount, money
 from stowplan_autoscaling.questions.runs.storage.comparison import Difference, MetricReport, Ruling, RulingKind
 
 from .outcomes import BILLS, COSTS, FOOTPRINT, HARMS, NOT_RUNNING, RULES, Accepted, is_repair

@@ -8,8 +8,8 @@ from typing import TYPE_CHECKING, Final
 
 from msgspec.structs import replace
 
+from stowplan_autoscaling.base.text.amounts import counted, money, share_of
 from stowplan_autoscaling.cosim.results.review import REBUILT, RebuiltComparison
-from stowplan_autoscaling.questions.judge.amounts import counted, money, share_of
 from stowplan_autoscaling.questions.runs.storage.comparison import Ruling
 
 if TYPE_CHECKING:

@@ -11,6 +11,7 @@ from typing import TYPE_CHECKING, Final
 
 from msgspec.structs import replace
 
+from stowplan_autoscaling.base.text.amounts import counted, money, share_of
 from stowplan_autoscaling.cosim.results.findings.causes.constraint import Constraint
 from stowplan_autoscaling.cosim.results.levels import rounded
 from stowplan_autoscaling.cosim.results.releases import (
@@ -24,7 +25,6 @@ from stowplan_autoscaling.cosim.results.releases import (
     ReleaseRun,
 )
 from stowplan_autoscaling.inputs.spec.errors import some_of
-from stowplan_autoscaling.questions.judge.amounts import counted, money, share_of
 from stowplan_autoscaling.questions.judge.checks.failures import failed_check
 from stowplan_autoscaling.questions.runs.storage.comparison import Ruling
 

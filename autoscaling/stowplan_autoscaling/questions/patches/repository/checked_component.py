@@ -8,6 +8,7 @@ from typing import Final
 
 from stowplan_autoscaling.cosim.edits.edit import Object, written_key
 from stowplan_autoscaling.inputs.errors import InputError
+from stowplan_autoscaling.inputs.formats.yaml_text import YamlText
 from stowplan_autoscaling.inputs.formats.yaml_writer import dumped
 from stowplan_autoscaling.inputs.keys import Key
 from stowplan_autoscaling.inputs.spec.errors import some_of
@@ -15,7 +16,6 @@ from stowplan_autoscaling.questions.patches.adoption import drafted, key_of
 from stowplan_autoscaling.questions.patches.component import KUSTOMIZATION
 from stowplan_autoscaling.questions.patches.fields import shown_field, value_at
 from stowplan_autoscaling.questions.patches.undo import ObjectRecord
-from stowplan_autoscaling.questions.patches.yaml_text import YamlText
 
 from .kustomizations import kustomization_in
 from .places import Field, Places

@@ -13,12 +13,12 @@ from typing import Any, Final, NamedTuple
 from stowplan_autoscaling.cosim.edits.edit import Object, written_key
 from stowplan_autoscaling.cosim.loading.owners import at
 from stowplan_autoscaling.inputs.errors import InputError
+from stowplan_autoscaling.inputs.formats.yaml_scalars import Scalar, scalars_of, with_scalars
+from stowplan_autoscaling.inputs.formats.yaml_text import NotEditableError, YamlText
 from stowplan_autoscaling.inputs.formats.yaml_writer import dumped
 from stowplan_autoscaling.inputs.keys import Key
 from stowplan_autoscaling.questions.patches.fields import value_at, with_field
 from stowplan_autoscaling.questions.patches.patches import patches_of
-from stowplan_autoscaling.questions.patches.yaml_scalars import Scalar, scalars_of, with_scalars
-from stowplan_autoscaling.questions.patches.yaml_text import NotEditableError, YamlText
 
 from .kustomizations import MANIFEST_SUFFIXES, kustomization_in
 from .rendering import shown_path

@@ -9,9 +9,9 @@ from typing import Final
 
 from stowplan_autoscaling.cosim.edits.edit import Identity, Object, written_key
 from stowplan_autoscaling.inputs.errors import InputError
+from stowplan_autoscaling.inputs.formats.yaml_text import YamlText
 from stowplan_autoscaling.inputs.keys import Key
 from stowplan_autoscaling.questions.patches.fields import FieldEdit, fields_of, with_field
-from stowplan_autoscaling.questions.patches.yaml_text import YamlText
 
 from .places import PATCH_HEADER
 from .rendering import Drafts, Renderer, shown_path

@@ -8,10 +8,10 @@ from typing import Any, Final
 
 from stowplan_autoscaling.cosim.edits.edit import Object, written_key
 from stowplan_autoscaling.cosim.loading.owners import at
+from stowplan_autoscaling.inputs.formats.yaml_text import YamlText
 from stowplan_autoscaling.questions.patches.component import commented
 from stowplan_autoscaling.questions.patches.fields import shown_field, value_at, with_field
 from stowplan_autoscaling.questions.patches.undo import ObjectRecord
-from stowplan_autoscaling.questions.patches.yaml_text import YamlText
 
 from .places import Field
 from .probing import P, Probe, Render, Writer

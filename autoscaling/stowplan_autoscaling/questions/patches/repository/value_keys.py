@@ -9,10 +9,10 @@ from pathlib import Path
 from typing import Any, Final, NamedTuple
 
 from stowplan_autoscaling.cosim.edits.edit import Object
+from stowplan_autoscaling.inputs.formats.yaml_scalars import Scalar, scalars_of, with_scalars
+from stowplan_autoscaling.inputs.formats.yaml_text import YamlText
 from stowplan_autoscaling.inputs.formats.yaml_writer import dumped
 from stowplan_autoscaling.questions.patches.fields import value_at, with_field
-from stowplan_autoscaling.questions.patches.yaml_scalars import Scalar, scalars_of, with_scalars
-from stowplan_autoscaling.questions.patches.yaml_text import YamlText
 
 from .places import Field
 from .rendering import shown_path

@@ -11,13 +11,13 @@ from typing import Any, Final, NamedTuple
 from stowplan_autoscaling.cosim.edits.edit import Object
 from stowplan_autoscaling.cosim.loading.owners import at, entries
 from stowplan_autoscaling.inputs.errors import InputError
+from stowplan_autoscaling.inputs.formats.yaml_text import YamlText
 from stowplan_autoscaling.inputs.keys import Key
 from stowplan_autoscaling.inputs.spec.errors import some_of
 from stowplan_autoscaling.questions.patches.adoption import MERGED_FILE
 from stowplan_autoscaling.questions.patches.fields import FieldEdit, value_at
 from stowplan_autoscaling.questions.patches.helm_releases import HelmReleases
 from stowplan_autoscaling.questions.patches.undo import ObjectRecord
-from stowplan_autoscaling.questions.patches.yaml_text import YamlText
 
 from .charts import CHART_FILE, DEFAULTS_FILE, Chart
 from .kustomizations import MANIFEST_SUFFIXES, git_root, readable_documents

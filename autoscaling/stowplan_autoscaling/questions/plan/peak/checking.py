@@ -16,6 +16,7 @@ from stowplan_autoscaling.cosim.results.notes import Note, note
 from stowplan_autoscaling.cosim.results.usual_peak import PeakCoverage, UsualPeak, history_length
 from stowplan_autoscaling.inputs.formats.amounts import HOURS_PER_MONTH
 from stowplan_autoscaling.inputs.spec.gaps import new_gap
+from stowplan_autoscaling.questions.fitting.levels.records import HOUR, STEP, WEEK, Levels, read_levels, unpacked
 from stowplan_autoscaling.questions.judge.capacity.cuts import Cuts
 from stowplan_autoscaling.questions.judge.capacity.scaling import Scaling
 from stowplan_autoscaling.questions.judge.confidence.coverage import changes_of
@@ -25,7 +26,6 @@ from .choosing import changed_workloads, lower_maximum, lower_memory_limits
 from .doubts import Doubt, Readings, with_way_to_accept
 from .earlier_runs import earlier_run_findings, ran_only_earlier
 from .growth import growth_findings
-from .levels import HOUR, STEP, WEEK, Levels, read_levels, unpacked
 from .replaying import Replays
 from .unreplayed import UnreplayedPeaks, single_peak_notes
 

@@ -9,17 +9,18 @@ from typing import TYPE_CHECKING, Final
 import numpy as np
 
 from stowplan_autoscaling.cosim.loading.owners import at
+from stowplan_autoscaling.cosim.loading.queries.amounts import COMPUTE, CPU, PODS, size_of
 from stowplan_autoscaling.cosim.loading.queries.limits import limits_of
+from stowplan_autoscaling.cosim.loading.queries.placement import Placement
 from stowplan_autoscaling.demand.keda.objects import DEFAULT_MAX_REPLICAS
 from stowplan_autoscaling.inputs.keys import REPLICATED, Key
-from stowplan_autoscaling.questions.judge.pricing.placement import COMPUTE, CPU, PODS, Placement, size_of
+from stowplan_autoscaling.questions.fitting.levels.records import Levels, Peaks, unpacked
 from stowplan_autoscaling.questions.judge.pricing.recorded import RecordedCluster
 from stowplan_autoscaling.questions.plan.small_run import rules
 from stowplan_autoscaling.questions.plan.small_run.room import SpareCapacity
 from stowplan_autoscaling.questions.plan.small_run.timing import why_drains_wait
 
 from .lending import LEAST_JUMP, Lending, PeakTimes
-from .levels import Levels, Peaks, unpacked
 
 if TYPE_CHECKING:
     from stowplan_autoscaling.demand.load.series import Floats

@@ -13,9 +13,9 @@ from msgspec.structs import replace
 from stowplan_autoscaling.base.text.terms import Term
 from stowplan_autoscaling.cosim.results.usual_peak import day_and_time, history_length
 from stowplan_autoscaling.inputs.spec.gaps import new_gap
+from stowplan_autoscaling.questions.fitting.levels.records import CLEARLY_MORE, Levels, packed, unpacked
 
 from .choosing import lower_memory_limits
-from .levels import CLEARLY_MORE, Levels, packed, unpacked
 
 if TYPE_CHECKING:
     from stowplan_autoscaling.inputs.spec.recording import Gap

@@ -6,15 +6,15 @@ from math import ceil
 from typing import TYPE_CHECKING
 
 from stowplan_autoscaling.base.text.clauses import sentence
+from stowplan_autoscaling.cosim.loading.queries.amounts import MEMORY, size_of
 from stowplan_autoscaling.cosim.loading.queries.limits import job_memory_gaps, limits_of
 from stowplan_autoscaling.cosim.results.usual_peak import day_and_time
 from stowplan_autoscaling.inputs.keys import Key
+from stowplan_autoscaling.questions.fitting.levels.records import Levels, unpacked
 from stowplan_autoscaling.questions.judge.peak_findings import PeakFindings
-from stowplan_autoscaling.questions.judge.pricing.placement import MEMORY, size_of
 from stowplan_autoscaling.questions.runs.storage.comparison import Ruling
 
 from .choosing import lower_memory_limits
-from .levels import Levels, unpacked
 from .unreplayed import unreplayed_gap
 
 if TYPE_CHECKING:

@@ -18,19 +18,19 @@ from stowplan_autoscaling.inputs.spec.gaps import new_gap
 from stowplan_autoscaling.inputs.spec.measures import family_of
 from stowplan_autoscaling.questions.answer.change_answer import causes_of
 from stowplan_autoscaling.questions.answer.predictions import in_words, prediction
+from stowplan_autoscaling.questions.fitting.levels.records import CLEARLY_MORE, HOUR, STEP, WEEK, steps_by_day, unpacked
 from stowplan_autoscaling.questions.judge.checks.failures import check_prediction
 from stowplan_autoscaling.questions.judge.peak_findings import PeakFindings, PeakHarm
 
 from .choosing import lower_memory_limits
-from .levels import CLEARLY_MORE, HOUR, STEP, WEEK, steps_by_day, unpacked
 
 if TYPE_CHECKING:
     from stowplan_autoscaling.demand.load.series import Floats
     from stowplan_autoscaling.inputs.spec.recording import Gap
+    from stowplan_autoscaling.questions.fitting.levels.records import Steps
     from stowplan_autoscaling.questions.judge.capacity.cuts import Cuts
     from stowplan_autoscaling.questions.runs.storage.comparison import ComparisonReport, Ruling
 
-    from .levels import Steps
     from .running import PeakRun
 
 _OF_MEMORY: Final = ("memory-peak-unknown", "page-cache-reclaimed")

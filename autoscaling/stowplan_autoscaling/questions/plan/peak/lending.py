@@ -20,11 +20,10 @@ from stowplan_autoscaling.demand.load.worst_pod import busiest_load
 from stowplan_autoscaling.inputs.keys import ORDERED, REPLICATED
 from stowplan_autoscaling.inputs.spec.demand import Demand, Point, Series, Steps, Usage, WorstContainer
 from stowplan_autoscaling.inputs.spec.timeline import Change, RunPod, Scale
+from stowplan_autoscaling.questions.fitting.levels.records import DAY, HOUR, STEP, Levels, unpacked
 from stowplan_autoscaling.questions.judge.capacity.scaling import Scaling
 from stowplan_autoscaling.questions.plan.small_run.cutting import node_start
 from stowplan_scheduler.timestamps import format_time
-
-from .levels import DAY, HOUR, STEP, Levels, unpacked
 
 if TYPE_CHECKING:
     from stowplan_autoscaling.cosim.loading.load import LoadedSimulation

@@ -11,13 +11,13 @@ from msgspec.structs import replace
 
 from stowplan_autoscaling.cosim.results.usual_peak import ReplayedPeak
 from stowplan_autoscaling.inputs.keys import Key
+from stowplan_autoscaling.questions.fitting.levels.records import HOUR, Levels
 from stowplan_autoscaling.questions.judge.capacity.scaling import Scaling
 from stowplan_autoscaling.questions.judge.peak_findings import PeakFindings
 
 from .choosing import Sharing, changed_workloads, common_peak, own_peak, steepest_rise
 from .harms import RunReader, harms_in, is_about_memory
 from .lending import Lending, PeakTimes
-from .levels import HOUR, Levels
 from .running import PeakRun, PeakRunner
 from .shared_bounds import shared_bound_gaps
 from .unreplayed import UnreplayedPeaks

@@ -13,9 +13,10 @@ from typing import TYPE_CHECKING, Final
 import numpy as np
 
 from stowplan_autoscaling.cosim.loading.owners import at
+from stowplan_autoscaling.cosim.loading.queries.amounts import size_of
+from stowplan_autoscaling.cosim.loading.queries.placement import Placement, required_terms
 from stowplan_autoscaling.questions.judge.capacity.scaling import Scaling
 from stowplan_autoscaling.questions.judge.peak_findings import PeakFindings
-from stowplan_autoscaling.questions.judge.pricing.placement import Placement, required_terms, size_of
 from stowplan_autoscaling.questions.judge.pricing.recorded import RecordedCluster
 from stowplan_autoscaling.questions.judge.verdicts.outcomes import outcome_goals
 from stowplan_autoscaling.questions.plan.fixes.trials import with_tried_fixes

@@ -8,13 +8,11 @@ from typing import TYPE_CHECKING, Final, NamedTuple
 
 import numpy as np
 
-from stowplan_autoscaling.inputs.keys import BATCH, LONG_RUNNING, REPLICATED, Key
+from stowplan_autoscaling.cosim.loading.queries.amounts import PODS, amounts_of
+from stowplan_autoscaling.inputs.keys import BATCH, LONG_RUNNING, REPLICATED, Key, runs_on_every_node
+from stowplan_autoscaling.questions.fitting.levels.records import Levels, unpacked
 from stowplan_autoscaling.questions.judge.capacity.bounds import Room, parallel_pods, requested
-from stowplan_autoscaling.questions.judge.pricing.placement import PODS
-from stowplan_autoscaling.questions.runs.measures.footprints import amounts_of
-from stowplan_autoscaling.questions.runs.measures.pool_use import runs_on_every_node
 
-from .levels import Levels, unpacked
 from .unreplayed import unreplayed_gap
 
 if TYPE_CHECKING:

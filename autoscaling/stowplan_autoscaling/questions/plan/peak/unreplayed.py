@@ -13,11 +13,20 @@ from stowplan_autoscaling.base.text.terms import Term
 from stowplan_autoscaling.cosim.results.notes import Note, note
 from stowplan_autoscaling.cosim.results.usual_peak import day_and_time, history_length
 from stowplan_autoscaling.inputs.spec.gaps import new_gap
+from stowplan_autoscaling.questions.fitting.levels.records import (
+    CLEARLY_MORE,
+    DAY,
+    HOUR,
+    STEP,
+    WEEK,
+    Levels,
+    Steps,
+    unpacked,
+)
 from stowplan_autoscaling.questions.runs.storage.comparison import Ruling
 from stowplan_scheduler.timestamps import format_time
 
 from .choosing import lower_maximum, lower_memory_limits
-from .levels import CLEARLY_MORE, DAY, HOUR, STEP, WEEK, Levels, Steps, unpacked
 
 if TYPE_CHECKING:
     from stowplan_autoscaling.demand.load.series import Floats

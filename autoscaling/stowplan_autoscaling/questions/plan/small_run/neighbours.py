@@ -8,8 +8,8 @@ from typing import TYPE_CHECKING, Final, Literal, NamedTuple
 
 import numpy as np
 
+from stowplan_autoscaling.cosim.loading.queries.amounts import COMPUTE, CPU, MEMORY
 from stowplan_autoscaling.cosim.results.pod_usage import BUSY, read_pod_usage
-from stowplan_autoscaling.questions.judge.pricing.placement import COMPUTE, CPU, MEMORY
 from stowplan_autoscaling.questions.runs.measures.run_tables import Floats
 
 if TYPE_CHECKING:

@@ -7,8 +7,8 @@ from collections.abc import Collection, Iterator, Sequence
 from typing import TYPE_CHECKING, Any
 
 from stowplan_autoscaling.cosim.loading.owners import entries, is_selected_by, selects
+from stowplan_autoscaling.cosim.loading.queries.placement import Placement, required_terms
 from stowplan_autoscaling.inputs.keys import Key
-from stowplan_autoscaling.questions.judge.pricing.placement import Placement, required_terms
 
 if TYPE_CHECKING:
     from stowplan_autoscaling.cosim.loading.manifests import Manifest

@@ -9,13 +9,13 @@ from typing import TYPE_CHECKING, Final
 
 import numpy as np
 
+from stowplan_autoscaling.cosim.loading.queries.amounts import COMPUTE, amounts_of
+from stowplan_autoscaling.cosim.loading.queries.placement import may_run
 from stowplan_autoscaling.cosim.loading.workloads.pool_use import minds_zones, problem_of
-from stowplan_autoscaling.questions.judge.checks.static import may_run
+from stowplan_autoscaling.inputs.keys import runs_on_every_node
 from stowplan_autoscaling.questions.judge.confidence.pool_sizes import has_unknown_maximum
 from stowplan_autoscaling.questions.judge.pricing.kept_nodes import cluster_bounds
-from stowplan_autoscaling.questions.judge.pricing.placement import COMPUTE
-from stowplan_autoscaling.questions.runs.measures.footprints import amounts_of
-from stowplan_autoscaling.questions.runs.measures.pool_use import is_autoscaled, runs_on_every_node
+from stowplan_autoscaling.questions.runs.measures.pool_use import is_autoscaled
 from stowplan_autoscaling.questions.runs.measures.run_tables import Floats
 from stowplan_scheduler.names import ZONE_LABEL
 

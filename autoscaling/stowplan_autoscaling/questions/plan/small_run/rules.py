@@ -8,24 +8,16 @@ from typing import TYPE_CHECKING, Final, NamedTuple
 import numpy as np
 
 from stowplan_autoscaling.cosim.loading.owners import at, entries
+from stowplan_autoscaling.cosim.loading.queries.amounts import COMPUTE, CPU, GPUS, PODS, size_of
 from stowplan_autoscaling.cosim.loading.queries.placeholders import placeholders_of
+from stowplan_autoscaling.cosim.loading.queries.placement import Placement, required_terms
 from stowplan_autoscaling.cosim.loading.queue_workers import queue_workers
 from stowplan_autoscaling.cosim.loading.schema.fields import Use
 from stowplan_autoscaling.inputs.gpus import is_gpu
-from stowplan_autoscaling.inputs.keys import REPLICATED, Key
+from stowplan_autoscaling.inputs.keys import REPLICATED, Key, runs_on_every_node
 from stowplan_autoscaling.inputs.needs import ONE_POD
 from stowplan_autoscaling.inputs.spec.timeline import LoseNode
-from stowplan_autoscaling.questions.judge.pricing.placement import (
-    COMPUTE,
-    CPU,
-    GPUS,
-    PODS,
-    Placement,
-    required_terms,
-    size_of,
-)
 from stowplan_autoscaling.questions.judge.pricing.recorded import RecordedCluster
-from stowplan_autoscaling.questions.runs.measures.pool_use import runs_on_every_node
 from stowplan_autoscaling.questions.runs.measures.run_tables import Floats, number, read_rows
 from stowplan_autoscaling.supply.pools import HOSTNAME_LABEL
 from stowplan_scheduler.quantity import NANOS, parse_quantity

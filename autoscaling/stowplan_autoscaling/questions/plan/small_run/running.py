@@ -9,6 +9,9 @@ from pathlib import Path
 from typing import Final, NamedTuple
 
 from stowplan_autoscaling.cosim.loading.load import LoadedSimulation
+from stowplan_autoscaling.cosim.loading.queries.amounts import size_of
+from stowplan_autoscaling.cosim.loading.queries.placement import Placement
+from stowplan_autoscaling.cosim.results.directory import COMPARISON_FILE
 from stowplan_autoscaling.inputs.formats.result_files import remove_results
 from stowplan_autoscaling.inputs.keys import BATCH, Key
 from stowplan_autoscaling.inputs.spec.measures import family_of
@@ -17,7 +20,6 @@ from stowplan_autoscaling.questions.judge.aggregation.costs import without_cost
 from stowplan_autoscaling.questions.judge.confidence.coverage import changes_of
 from stowplan_autoscaling.questions.judge.plan import Plan
 from stowplan_autoscaling.questions.judge.pricing.by_requests import RequestPrice
-from stowplan_autoscaling.questions.judge.pricing.placement import Placement, size_of
 from stowplan_autoscaling.questions.judge.pricing.recorded import RecordedCluster
 from stowplan_autoscaling.questions.judge.small_run_scope import SmallRun
 from stowplan_autoscaling.questions.judge.verdicts.outcomes import HARMS
@@ -28,12 +30,7 @@ from stowplan_autoscaling.questions.runs.executors.executor import Executor, Lis
 from stowplan_autoscaling.questions.runs.executors.runner import Progress, Runner
 from stowplan_autoscaling.questions.runs.measures.run_tables import number, read_rows
 from stowplan_autoscaling.questions.runs.measuring import Measures
-from stowplan_autoscaling.questions.runs.storage.comparison import (
-    COMPARISON_FILE,
-    SMALL_RUN_FOLDER,
-    TABLE_FILE,
-    ComparisonReport,
-)
+from stowplan_autoscaling.questions.runs.storage.comparison import SMALL_RUN_FOLDER, TABLE_FILE, ComparisonReport
 
 from . import rules
 from .cutting import cut_down, node_start, with_late_pods

@@ -22,8 +22,8 @@ from stowplan_autoscaling.inputs.needs import ONE_POD
 from stowplan_autoscaling.questions.runs.measures.run_tables import Floats
 
 if TYPE_CHECKING:
+    from stowplan_autoscaling.cosim.loading.queries.placement import Placement
     from stowplan_autoscaling.questions.diff.records import ChangeRecord
-    from stowplan_autoscaling.questions.judge.pricing.placement import Placement
 
     from .rules import WorkloadSeries
 

@@ -10,6 +10,7 @@ import msgspec
 
 from stowplan_autoscaling.base.kernel import LivelockError
 from stowplan_autoscaling.cosim.engine.run import run
+from stowplan_autoscaling.cosim.results.directory import RUNS_FOLDER
 from stowplan_autoscaling.cosim.results.folder import FolderSink, copy_run, read_summary
 from stowplan_autoscaling.cosim.results.recorder import UnfinishedError
 from stowplan_autoscaling.cosim.results.report import RunReport
@@ -17,7 +18,6 @@ from stowplan_autoscaling.inputs.errors import InputError
 from stowplan_autoscaling.questions.runs.measures.run_tables import check_headers
 from stowplan_autoscaling.questions.runs.measuring import Measures, measure, read_measures, write_measures
 from stowplan_autoscaling.questions.runs.monthly.lead_in import CutShortError
-from stowplan_autoscaling.questions.runs.storage.comparison import RUNS_FOLDER
 from stowplan_scheduler import __version__
 
 if TYPE_CHECKING:

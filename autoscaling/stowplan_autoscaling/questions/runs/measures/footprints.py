@@ -8,20 +8,18 @@ from __future__ import annotations
 
 from array import array
 from collections import Counter, defaultdict
-from collections.abc import Collection, Mapping, Sequence
-from typing import TYPE_CHECKING, Final, TypeVar
+from collections.abc import Collection, Mapping
+from typing import TYPE_CHECKING, Final
 
 import numpy as np
 
 from stowplan_autoscaling.cosim.loading.owners import job_spec_in
 from stowplan_autoscaling.cosim.loading.typed import typed_object
-from stowplan_autoscaling.cosim.results.allocation import UNALLOCATED
 from stowplan_autoscaling.cosim.results.levels import rounded
 from stowplan_autoscaling.cosim.results.report import ReportPart
-from stowplan_autoscaling.inputs.gpus import is_gpu
 from stowplan_autoscaling.inputs.keys import BATCH
-from stowplan_autoscaling.inputs.prices.generic import PER_CPU, PER_GIB
-from stowplan_scheduler.quantity import NANOS, parse_quantity
+from stowplan_autoscaling.inputs.prices.shares import GPU_SHARE, RATES
+from stowplan_scheduler.quantity import NANOS
 from stowplan_scheduler.resources import pod_requests
 
 from .run_tables import Floats, Held, number, read_rows
@@ -30,14 +28,9 @@ if TYPE_CHECKING:
     from stowplan_autoscaling.cosim.loading.load import LoadedSimulation
     from stowplan_autoscaling.cosim.results.report import RunReport
 
-_Amount = TypeVar("_Amount", float, Floats)
 _AMOUNTS: Final = ("pods", "cpu_requested", "memory_requested", "cpu_used", "memory_used")
 _NODE: Final = ("cpu_requested", "memory_requested", "cpu_allocatable", "memory_allocatable")
-_PER_BYTE: Final = PER_GIB / 2**30
-RATES: Final = np.array([PER_CPU, _PER_BYTE])
 _HOUR: Final = 3600
-GPU_SHARE: Final = 0.95
-"""A GPU node is bought for its GPUs, and is of little use to others once they are taken."""
 
 
 class Footprint(ReportPart, frozen=True, kw_only=True):
@@ -95,24 +88,6 @@ def footprints(
         )
         for name in sorted({*means, *costs, *gpus})
     }
-
-
-def price_share(allocatable: Sequence[float], size: Sequence[_Amount]) -> _Amount:
-    """Return the share of a node's price that a pod pays. Both begin with cores, bytes and GPUs."""
-    whole = allocatable[0] * PER_CPU + allocatable[1] * _PER_BYTE
-    share = (size[0] * PER_CPU + size[1] * _PER_BYTE) / (whole or np.inf)
-    if allocatable[2]:
-        return (1 - GPU_SHARE) * share + GPU_SHARE * size[2] / allocatable[2]
-    return share
-
-
-def with_unallocated(costs: Mapping[str, Sequence[float] | Floats], total: Floats) -> dict[str, tuple[float, ...]]:
-    """Return the cost curves of the namespaces, and one for the rest of the total. Together they never exceed it."""
-    allocated = sum((np.array(curve) for curve in costs.values()), np.zeros(len(total)))
-    scale = np.divide(total, allocated, out=np.ones(len(total)), where=allocated > total)
-    curves = {name: np.array(curve) * scale for name, curve in costs.items()}
-    curves[UNALLOCATED] = np.maximum(total - allocated, 0.0)
-    return {name: tuple(curve.round(2).tolist()) for name, curve in curves.items()}
 
 
 def _tables(folder: str, table: str, key: str, columns: tuple[str, ...]) -> dict[str, Floats]:
@@ -208,10 +183,3 @@ def _costs(folder: str, report: RunReport, loaded: LoadedSimulation, means: dict
             for name, weight in weights.items():
                 costs[name] += rate * amount * weight / total
     return costs
-
-
-def amounts_of(resources: Mapping[str, object]) -> Floats:
-    """Return the cores, bytes, GPUs and pods among a node's resources."""
-    amounts = {name: parse_quantity(str(amount)) / NANOS for name, amount in resources.items()}
-    gpus = sum(amount for name, amount in amounts.items() if is_gpu(name))
-    return np.array([amounts.get("cpu", 0.0), amounts.get("memory", 0.0), gpus, amounts.get("pods", 0.0)])

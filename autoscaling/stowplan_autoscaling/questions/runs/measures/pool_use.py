@@ -10,7 +10,7 @@ import numpy as np
 
 from stowplan_autoscaling.cosim.results.levels import rounded
 from stowplan_autoscaling.cosim.results.report import ReportPart
-from stowplan_autoscaling.inputs.keys import Key
+from stowplan_autoscaling.inputs.keys import runs_on_every_node
 
 from .footprints import Footprint
 from .run_tables import Floats, number, read_rows
@@ -68,11 +68,6 @@ def pool_uses(
 def is_autoscaled(pool: Pool, loaded: LoadedSimulation) -> bool:
     """Return whether a node autoscaler decides how many nodes a pool has."""
     return loaded.spec.supply.none is None and pool.replicas is None and pool.spec.max != pool.spec.min
-
-
-def runs_on_every_node(workload: str) -> bool:
-    """Return whether a workload's pods come with the nodes, and so are part of a node's price."""
-    return Key.parse(workload).traits.runs_on_every_node
 
 
 def _requests_by_node(folder: str, end: float, footprints: Mapping[str, Footprint]) -> defaultdict[str, Floats]:

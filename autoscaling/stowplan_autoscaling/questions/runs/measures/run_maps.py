@@ -13,7 +13,8 @@ from stowplan_autoscaling.cosim.engine.observers.node_pools import pool_name
 from stowplan_autoscaling.cosim.loading.known import labels_of_node
 from stowplan_autoscaling.cosim.loading.owners import at
 from stowplan_autoscaling.cosim.loading.pools.members import offering_of
-from stowplan_autoscaling.cosim.results.allocation import COST_POINTS
+from stowplan_autoscaling.cosim.loading.queries.amounts import amounts_of
+from stowplan_autoscaling.cosim.results.allocation import COST_POINTS, with_unallocated
 from stowplan_autoscaling.cosim.results.node_map import MapNode, MapPod, NodeMap, Usage, with_usage
 from stowplan_autoscaling.cosim.results.records import (
     TABLES,
@@ -27,8 +28,8 @@ from stowplan_autoscaling.cosim.results.records import (
 from stowplan_autoscaling.cosim.results.survey import NodeBlocker, NodeState, SurveyedNode
 from stowplan_autoscaling.inputs.ecosystem.clouds import group_of
 from stowplan_autoscaling.inputs.formats.amounts import HOURS_PER_MONTH
+from stowplan_autoscaling.inputs.prices.shares import price_share
 
-from .footprints import amounts_of, price_share, with_unallocated
 from .run_tables import DamagedTableError, Held, number, read_rows
 
 if TYPE_CHECKING:

@@ -26,12 +26,7 @@ from stowplan_autoscaling.inputs.ecosystem.real_names import RealNames
 from stowplan_autoscaling.inputs.keys import Key
 from stowplan_autoscaling.inputs.spec.selection import is_selected
 
-SCHEMA: Final = "stowplan.io/comparison/v1"
-"""Changes when a field changes its meaning or goes; new fields may come at any time."""
-
-COMPARISON_FILE: Final = "comparison.json"
 TABLE_FILE: Final = "comparison.csv"
-RUNS_FOLDER: Final = "runs"
 SMALL_RUN_FOLDER: Final = "small-run"
 
 CURVE_POINTS: Final = 120

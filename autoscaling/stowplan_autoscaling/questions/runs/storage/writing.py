@@ -6,12 +6,13 @@ import csv
 from io import StringIO
 from pathlib import Path
 
+from stowplan_autoscaling.cosim.results.directory import COMPARISON_FILE
 from stowplan_autoscaling.cosim.results.lines import text_cell
 from stowplan_autoscaling.cosim.results.records import shown
 from stowplan_autoscaling.cosim.results.report import report_bytes
 from stowplan_autoscaling.inputs.formats.result_files import has_contents, remove_results, write_result
 
-from .comparison import COMPARISON_FILE, TABLE_FILE, ComparisonReport
+from .comparison import TABLE_FILE, ComparisonReport
 
 
 def write_comparison(report: ComparisonReport, root: str) -> None:

@@ -8,11 +8,11 @@ from typing import Final, NamedTuple
 import numpy as np
 
 from stowplan_autoscaling.cosim.loading.load import LoadedSimulation
+from stowplan_autoscaling.cosim.loading.queries.amounts import MEMORY, PODS
 from stowplan_autoscaling.cosim.results.review import StaticFinding
 from stowplan_autoscaling.inputs.keys import Key
 from stowplan_autoscaling.questions.judge.checks.change_checks import check_change
 from stowplan_autoscaling.questions.judge.checks.rollout import Releases, rollout_findings
-from stowplan_autoscaling.questions.judge.pricing.placement import MEMORY, PODS
 from stowplan_autoscaling.questions.judge.pricing.recorded import RecordedCluster
 from stowplan_autoscaling.questions.plan.small_run.neighbours import Neighbours
 from stowplan_autoscaling.questions.plan.small_run.room import SpareCapacity

@@ -8,13 +8,14 @@ from typing import Final
 from stowplan_autoscaling.base.kernel import SECOND
 from stowplan_autoscaling.cosim.engine.one_off_pods import usual_retries
 from stowplan_autoscaling.cosim.loading.owners import at, job_spec_in
+from stowplan_autoscaling.cosim.loading.queries.amounts import PODS
+from stowplan_autoscaling.cosim.loading.queries.placement import Placement
 from stowplan_autoscaling.cosim.loading.typed import typed_object
 from stowplan_autoscaling.cosim.results.outages import RESTART
 from stowplan_autoscaling.inputs.spec.measures import family_of
 from stowplan_autoscaling.inputs.spec.node_pools import NEVER
 from stowplan_autoscaling.questions.judge.pricing.holds import PoolHold, pool_holds
 from stowplan_autoscaling.questions.judge.pricing.kept_nodes import least_nodes
-from stowplan_autoscaling.questions.judge.pricing.placement import PODS, Placement
 from stowplan_autoscaling.questions.judge.pricing.recorded import RecordedCluster
 from stowplan_autoscaling.questions.judge.today.spare_replicas import without_spare_replica
 from stowplan_autoscaling.questions.plan.small_run.cutting import node_start

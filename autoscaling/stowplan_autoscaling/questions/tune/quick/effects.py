@@ -8,7 +8,7 @@ from typing import NamedTuple
 
 import numpy as np
 
-from stowplan_autoscaling.questions.judge.pricing.placement import PODS, size_of
+from stowplan_autoscaling.cosim.loading.queries.amounts import PODS, size_of
 from stowplan_autoscaling.questions.judge.pricing.recorded import RecordedCluster
 from stowplan_autoscaling.questions.judge.today.recorded_usage import RecordedUsage
 from stowplan_autoscaling.questions.runs.measures.run_tables import Held

@@ -7,11 +7,13 @@ from typing import Final
 
 import numpy as np
 
+from stowplan_autoscaling.cosim.loading.queries.amounts import CPU, MEMORY
+from stowplan_autoscaling.cosim.loading.queries.placement import Placement
+from stowplan_autoscaling.inputs.keys import runs_on_every_node
 from stowplan_autoscaling.questions.judge.pricing.fluidity import may_get_own_nodes, why_not_fluid
 from stowplan_autoscaling.questions.judge.pricing.holds import PoolHold, pool_holds
-from stowplan_autoscaling.questions.judge.pricing.placement import CPU, MEMORY, Placement
 from stowplan_autoscaling.questions.judge.pricing.recorded import RecordedCluster
-from stowplan_autoscaling.questions.runs.measures.pool_use import is_autoscaled, runs_on_every_node
+from stowplan_autoscaling.questions.runs.measures.pool_use import is_autoscaled
 from stowplan_autoscaling.questions.runs.measures.run_tables import Floats, Held
 
 _FEW_PODS: Final = 8

@@ -9,11 +9,11 @@ import math
 from collections.abc import Iterator
 from typing import Final
 
-from stowplan_autoscaling.questions.judge.pricing.placement import MEMORY, PODS, Placement
+from stowplan_autoscaling.cosim.loading.queries.amounts import MEMORY, PODS, amounts_of
+from stowplan_autoscaling.cosim.loading.queries.placement import Placement
+from stowplan_autoscaling.inputs.keys import runs_on_every_node
 from stowplan_autoscaling.questions.judge.pricing.recorded import RecordedCluster
 from stowplan_autoscaling.questions.judge.today.recorded_usage import RecordedUsage
-from stowplan_autoscaling.questions.runs.measures.footprints import amounts_of
-from stowplan_autoscaling.questions.runs.measures.pool_use import runs_on_every_node
 
 _CROWDING: Final = 2
 """A node is taken to get up to this many times its even share of a workload's pods. The value is chosen."""

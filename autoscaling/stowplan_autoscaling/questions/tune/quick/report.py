@@ -8,18 +8,18 @@ from typing import Final
 import numpy as np
 from msgspec.structs import replace
 
+from stowplan_autoscaling.base.text.amounts import counted
 from stowplan_autoscaling.base.text.durations import seconds
 from stowplan_autoscaling.cosim.edits.origins import rollouts_of
+from stowplan_autoscaling.cosim.loading.queries.amounts import CPU, MEMORY
 from stowplan_autoscaling.cosim.results.review import Review
 from stowplan_autoscaling.inputs.formats.amounts import HOURS_PER_MONTH
 from stowplan_autoscaling.inputs.keys import REPLICATED, Key
 from stowplan_autoscaling.inputs.spec.errors import some_of
 from stowplan_autoscaling.inputs.spec.option_terms import terms_of
 from stowplan_autoscaling.questions.judge.aggregation.reviewing import without_runs
-from stowplan_autoscaling.questions.judge.amounts import counted
 from stowplan_autoscaling.questions.judge.confidence.coverage import coverage_of
 from stowplan_autoscaling.questions.judge.pricing.holds import pool_holds
-from stowplan_autoscaling.questions.judge.pricing.placement import CPU, MEMORY
 from stowplan_autoscaling.questions.judge.pricing.recorded import RecordedCluster
 from stowplan_autoscaling.questions.judge.today.spare_replicas import without_spare_replica
 from stowplan_autoscaling.questions.runs.storage.comparison import ComparisonReport, Rank, Scope

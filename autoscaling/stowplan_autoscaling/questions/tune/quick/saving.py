@@ -6,12 +6,12 @@ from collections.abc import Mapping, Sequence
 from dataclasses import replace
 from typing import Final, NamedTuple
 
+from stowplan_autoscaling.cosim.loading.queries.amounts import PODS
 from stowplan_autoscaling.inputs.formats.amounts import HOURS_PER_MONTH
 from stowplan_autoscaling.inputs.spec.gaps import NODES, applies
 from stowplan_autoscaling.questions.answer.parts import MONTHLY
 from stowplan_autoscaling.questions.judge.confidence.coverage import common_gaps
 from stowplan_autoscaling.questions.judge.plan import Plan
-from stowplan_autoscaling.questions.judge.pricing.placement import PODS
 from stowplan_autoscaling.questions.judge.pricing.recorded import RecordedCluster
 from stowplan_autoscaling.questions.tune.checks import Compared, Harm
 from stowplan_autoscaling.questions.tune.cluster import has_autoscaler, unknown_autoscaler

@@ -9,12 +9,13 @@ from sys import maxsize
 from typing import Final
 
 from stowplan_autoscaling.cosim.loading.load import LoadedSimulation, parse_simulation
+from stowplan_autoscaling.cosim.loading.queries.placement import Placement
 from stowplan_autoscaling.cosim.results.backtest import Backtest
 from stowplan_autoscaling.cosim.results.review import StaticFinding
 from stowplan_autoscaling.inputs.errors import InputError
+from stowplan_autoscaling.questions.fitting.lookback.records import Lookback
 from stowplan_autoscaling.questions.judge.confidence.backtest import backtest_of
 from stowplan_autoscaling.questions.judge.plan import Plan
-from stowplan_autoscaling.questions.judge.pricing.placement import Placement
 from stowplan_autoscaling.questions.judge.pricing.recorded import RecordedCluster
 from stowplan_autoscaling.questions.plan.small_run.reach import reach_of
 from stowplan_autoscaling.questions.runs.measures.run_tables import Held
@@ -27,7 +28,6 @@ from stowplan_autoscaling.questions.tune.result import Edit, JobSaving
 from stowplan_autoscaling.questions.tune.rules import Budget, Rules
 from stowplan_autoscaling.questions.tune.subjects import subjects_of
 from stowplan_autoscaling.questions.tune.trials import Trials
-from stowplan_autoscaling.questions.tune.usage import Lookback
 from stowplan_autoscaling.questions.tune.validation import NO_SAVING, SCALING, SMALLER, Confirmed
 from stowplan_autoscaling.questions.tune.workloads import Inventory, Workload
 

@@ -4,9 +4,9 @@ from __future__ import annotations
 
 import msgspec
 
+from stowplan_autoscaling.base.text.amounts import money
 from stowplan_autoscaling.cosim.results.undo import UndoReport
 from stowplan_autoscaling.questions.answer.payback import payback_of
-from stowplan_autoscaling.questions.judge.amounts import money
 from stowplan_operator.planning.question import Answer
 from stowplan_operator.resources.run_status import LONGEST_TEXT
 

@@ -10,6 +10,7 @@ from typing import Any, Final
 
 import msgspec
 
+from stowplan_autoscaling.base.text.amounts import money
 from stowplan_autoscaling.base.text.clauses import sentence
 from stowplan_autoscaling.base.text.durations import seconds
 from stowplan_autoscaling.cosim.loading.load import parse_simulation
@@ -21,7 +22,6 @@ from stowplan_autoscaling.questions.answer.cost_tables import guess_sentence
 from stowplan_autoscaling.questions.answer.finding_order import cluster_findings
 from stowplan_autoscaling.questions.answer.parts import MONTHLY
 from stowplan_autoscaling.questions.answer.transitions import present_cost
-from stowplan_autoscaling.questions.judge.amounts import money
 from stowplan_autoscaling.questions.runs.storage.comparison import ComparisonReport
 from stowplan_autoscaling.questions.tune.equal_limits import held_cut_lines
 from stowplan_autoscaling.questions.tune.result import ChangeReport, JobSaving, Point, TuningReport

@@ -5,6 +5,7 @@ from __future__ import annotations
 from collections.abc import Iterator
 from typing import Any, Final
 
+from stowplan_autoscaling.base.text.amounts import money
 from stowplan_autoscaling.base.text.clauses import sentence
 from stowplan_autoscaling.base.text.one_line import one_line
 from stowplan_autoscaling.cosim.results.findings.edits import set_argument
@@ -18,7 +19,6 @@ from stowplan_autoscaling.questions.answer.rests_on import rests_on
 from stowplan_autoscaling.questions.answer.side_effects import open_rulings, side_effects
 from stowplan_autoscaling.questions.answer.verdict import COST_DOUBTS
 from stowplan_autoscaling.questions.answer.waits import wait_sentence
-from stowplan_autoscaling.questions.judge.amounts import money
 from stowplan_autoscaling.questions.judge.verdicts.candidate_outcome import candidate_outcome
 from stowplan_autoscaling.questions.judge.verdicts.side_effects import is_about_cost
 from stowplan_autoscaling.questions.judge.verdicts.subject import Subject

@@ -7,21 +7,22 @@ from typing import TYPE_CHECKING, Any, Final, NamedTuple
 
 import numpy as np
 
-from stowplan_autoscaling.cosim.engine.load.applications import is_local
 from stowplan_autoscaling.cosim.loading.owners import at, entries
 from stowplan_autoscaling.cosim.loading.schedulers.assigning import scheduler_name
 from stowplan_autoscaling.inputs.managed_schedulers.provider import packs, strategy_of
 from stowplan_autoscaling.inputs.spec.node_pools import NEVER
 from stowplan_autoscaling.inputs.spec.values import parse_duration
-from stowplan_autoscaling.supply.cluster_autoscaler.pods import SAFE_TO_EVICT
+from stowplan_autoscaling.supply.cluster_autoscaler.pods import SAFE_TO_EVICT, is_local
+from stowplan_autoscaling.supply.cluster_autoscaler.scale_down.eligibility import is_disabled
 from stowplan_autoscaling.supply.karpenter.labels import DO_NOT_DISRUPT, TRUE
 from stowplan_autoscaling.supply.pools import HOSTNAME_LABEL
 from stowplan_scheduler.defaulting import DEFAULT_SCHEDULER_NAME
 
-from .kept_nodes import cause_of_node
+from .amounts import COMPUTE, GPUS
 
 if TYPE_CHECKING:
     from stowplan_autoscaling.cosim.loading.load import LoadedSimulation
+    from stowplan_autoscaling.demand.load.series import Floats
     from stowplan_autoscaling.supply.pools import Pool
 
     from .placement import Placement
@@ -86,3 +87,26 @@ def _may_be_moved(template: Mapping[str, Any], owner_kind: str, pool: Pool, load
     keeps_disks = (pool.spec.autoscaling or autoscaler).skip_nodes_with_local_storage
     has_disk = any(map(is_local, entries(at(template, "spec"), "volumes")))
     return owner_kind == "Job" and not (keeps_disks and has_disk)
+
+
+def cause_of_node(placement: Placement, name: str, requested: Floats, *, is_empty: bool) -> str:
+    """Return the setting of a node or its pool that keeps it while its pods request so much, or ""."""
+    node, pool = placement.nodes[name], placement.pool_of[name].spec
+    if (autoscaler := placement.loaded.spec.supply.cluster_autoscaler) is not None:
+        shares = requested / placement.allocatable[name].clip(min=1e-9)
+        used = shares[GPUS] if placement.allocatable[name][GPUS] else shares[COMPUTE].max()
+        applies = {
+            "scale-down-off": not autoscaler.scale_down_enabled,
+            "scale-down-disabled": is_disabled(node),
+            "utilization-threshold": used > (pool.autoscaling or autoscaler).scale_down_utilization_threshold,
+        }
+    else:
+        reason = "Empty" if is_empty else "Underutilized"
+        budgets = [budget for budget in pool.disruption.budgets if not budget.reasons or reason in budget.reasons]
+        applies = {
+            "do-not-disrupt": node.metadata.annotations.get(DO_NOT_DISRUPT) == TRUE,
+            "consolidation-disabled": pool.disruption.consolidate_after == NEVER,
+            "when-empty": pool.disruption.consolidation_policy == "WhenEmpty" and not is_empty,
+            "disruption-budget": any(budget.nodes in {"0", "0%"} and not budget.schedule for budget in budgets),
+        }
+    return next((cause for cause, is_kept in applies.items() if is_kept), "")

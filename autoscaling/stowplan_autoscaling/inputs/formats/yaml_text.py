@@ -12,11 +12,11 @@ from typing import Any, NamedTuple
 import yaml
 
 from stowplan_autoscaling.inputs.errors import InputError
-from stowplan_autoscaling.inputs.formats.encoding import text_of
-from stowplan_autoscaling.inputs.formats.yaml_reader import read_yaml
-from stowplan_autoscaling.inputs.formats.yaml_writer import dumped
 
+from .encoding import text_of
+from .yaml_reader import read_yaml
 from .yaml_scalars import inline, root_of
+from .yaml_writer import dumped
 
 
 class NotEditableError(InputError):

@@ -8,9 +8,8 @@ from typing import Final
 import numpy as np
 
 from stowplan_autoscaling.cosim.results.report import ReportPart
-from stowplan_autoscaling.questions.runs.measures.run_tables import Floats
-
-from .rules import CPU
+from stowplan_autoscaling.questions.fitting.history import Floats
+from stowplan_scheduler.resources import CPU
 
 LOOKBACK_FILE: Final = "data/lookback.json"
 DAY: Final = 86_400

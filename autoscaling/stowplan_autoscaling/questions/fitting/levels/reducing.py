@@ -12,24 +12,16 @@ import numpy as np
 from stowplan_autoscaling.cosim.loading.owners import put
 from stowplan_autoscaling.cosim.results.usual_peak import NoPeakReason
 from stowplan_autoscaling.inputs.keys import Key
-from stowplan_autoscaling.questions.plan.peak.growth import is_usual_rise
-from stowplan_autoscaling.questions.plan.peak.levels import (
-    CLEARLY_MORE,
-    HOUR,
-    STEP,
-    WEEK,
-    Levels,
-    WorkloadLevels,
-    packed,
-)
+from stowplan_autoscaling.questions.fitting.history import Floats, History, Series, Signal, bridged, on_grid
+from stowplan_autoscaling.questions.fitting.nodes.counts import recorded_cost, recorded_nodes
+from stowplan_autoscaling.questions.fitting.output import Output
+from stowplan_autoscaling.questions.fitting.pod_names import with_owners
+from stowplan_autoscaling.questions.fitting.quality.trust import trimmed
+from stowplan_autoscaling.questions.fitting.snapshot import Object, Owners, dig, key_of, owner_key, revised_key
+from stowplan_autoscaling.questions.fitting.workloads import by_container, recorded_replicas
 
-from .history import Floats, History, Series, Signal, bridged, on_grid
-from .nodes.counts import recorded_cost, recorded_nodes
-from .output import Output
-from .pod_names import with_owners
-from .quality.trust import trimmed
-from .snapshot import Object, Owners, dig, key_of, owner_key, revised_key
-from .workloads import by_container, recorded_replicas
+from .growth import is_usual_rise
+from .records import CLEARLY_MORE, HOUR, STEP, WEEK, Levels, WorkloadLevels, packed
 
 if TYPE_CHECKING:
     from stowplan_autoscaling.cosim.loading.load import LoadedSimulation

@@ -9,17 +9,22 @@ from typing import Final
 
 import msgspec
 
-from stowplan_autoscaling.cosim.results.locking import locked, unwritable
-from stowplan_autoscaling.cosim.results.records import SUMMARY_FILE
-from stowplan_autoscaling.cosim.results.report import SCHEMA as RUN_SCHEMA
 from stowplan_autoscaling.inputs.errors import InputError
 from stowplan_autoscaling.inputs.formats.result_files import listing
 from stowplan_autoscaling.inputs.formats.sources import RESULTS_MARKER
 
-from .comparison import COMPARISON_FILE, RUNS_FOLDER, SCHEMA
+from .locking import locked, unwritable
+from .records import SUMMARY_FILE
+from .report import SCHEMA as RUN_SCHEMA
 
 MARKER_FILE: Final = RESULTS_MARKER
 _MARKER: Final = b"This directory holds results of Stowplan.\n"
+
+COMPARISON_SCHEMA: Final = "stowplan.io/comparison/v1"
+"""Changes when a field changes its meaning or goes; new fields may come at any time."""
+
+COMPARISON_FILE: Final = "comparison.json"
+RUNS_FOLDER: Final = "runs"
 
 
 class _Head(msgspec.Struct):
@@ -53,7 +58,9 @@ def claim(root: str) -> None:
 def _is_of_first_release(folder: Path) -> bool:
     """Those have no marker. One that was killed has runs, but no comparison yet."""
     summaries = folder.glob(f"{RUNS_FOLDER}/*/seed-*/{SUMMARY_FILE}")
-    return _schema(folder / COMPARISON_FILE) == SCHEMA or any(_schema(path) == RUN_SCHEMA for path in summaries)
+    return _schema(folder / COMPARISON_FILE) == COMPARISON_SCHEMA or any(
+        _schema(path) == RUN_SCHEMA for path in summaries
+    )
 
 
 def _schema(path: Path) -> str:

@@ -13,9 +13,9 @@ import numpy as np
 from numpy.typing import NDArray
 
 from stowplan_autoscaling.base.kernel import SECOND
+from stowplan_autoscaling.base.text.amounts import counted
 from stowplan_autoscaling.cosim.results.usual_peak import NoPeakReason, day_and_time
 from stowplan_autoscaling.inputs.errors import InputError
-from stowplan_autoscaling.questions.judge.amounts import counted
 
 if TYPE_CHECKING:
     from stowplan_autoscaling.cosim.loading.load import LoadedSimulation

@@ -7,33 +7,26 @@ from functools import cached_property
 from typing import TYPE_CHECKING, Any, Final
 
 import msgspec
-import numpy as np
 
 from stowplan_autoscaling.cosim.loading.owners import Owners, at, entries
 from stowplan_autoscaling.cosim.loading.preparing.devices import given_devices
 from stowplan_autoscaling.cosim.loading.typed import typed_object
 from stowplan_autoscaling.cosim.loading.workloads.pool_use import pod_of, problem_of
 from stowplan_autoscaling.inputs.ecosystem.clouds import is_serverless
-from stowplan_autoscaling.inputs.gpus import gpus_in
-from stowplan_autoscaling.questions.judge.checks.static import may_run
-from stowplan_autoscaling.questions.runs.measures.footprints import amounts_of
-from stowplan_autoscaling.questions.runs.measures.run_tables import Floats
-from stowplan_scheduler.quantity import NANOS
-from stowplan_scheduler.resources import pod_requests
+from stowplan_scheduler.selectors import required_node_affinity_matches
+from stowplan_scheduler.tolerations import find_untolerated_taint
+
+from .amounts import amounts_of
 
 if TYPE_CHECKING:
     from stowplan_autoscaling.cosim.loading.load import LoadedSimulation
     from stowplan_autoscaling.cosim.loading.manifests import Manifest
+    from stowplan_autoscaling.demand.load.series import Floats
     from stowplan_autoscaling.supply.pools import Pool
     from stowplan_scheduler.objects import Node, Pod
 
 
-CPU: Final = 0
-MEMORY: Final = 1
-GPUS: Final = 2
-PODS: Final = 3
-COMPUTE: Final = slice(CPU, MEMORY + 1)
-"""These are the positions in an array of amounts, which are cores, bytes and counts."""
+_PASSING_TAINTS: Final = ("node.kubernetes.io/", "karpenter.sh/disrupted", "ToBeDeletedByClusterAutoscaler")
 
 
 class Placement:
@@ -107,7 +100,12 @@ def required_terms(workload: Manifest, rule: str) -> list[dict[str, Any]]:
     return entries(at(workload.pod_spec, "affinity", rule), "requiredDuringSchedulingIgnoredDuringExecution")
 
 
-def size_of(pod: Pod) -> Floats:
-    """Return the cores, bytes and GPUs that a pod requests."""
-    requests = pod_requests(pod, use_status=False, pod_level=True)
-    return np.array([requests.get("cpu", 0), requests.get("memory", 0), gpus_in(requests)], np.float64) / NANOS
+def may_run(pod: Pod, node: Node) -> bool:
+    """Return whether the labels and the lasting taints of a node allow a pod."""
+    taints = [each for each in node.spec.taints if not each.key.startswith(_PASSING_TAINTS)]
+    if pod.spec.node_name:
+        return pod.spec.node_name == node.metadata.name
+    if find_untolerated_taint(taints, pod.spec.tolerations) is not None:
+        return False
+    affinity = None if pod.spec.affinity is None else pod.spec.affinity.node_affinity
+    return required_node_affinity_matches(pod.spec.node_selector, affinity, node.metadata.labels, node.metadata.name)

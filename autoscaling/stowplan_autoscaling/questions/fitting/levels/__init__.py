@@ -1,0 +1,1 @@
+"""Two weeks of each workload's load, from which the usual peak is found."""
