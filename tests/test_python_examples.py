@@ -67,4 +67,4 @@ def test_the_examples_that_need_no_cluster_run_as_written(tmp_path):
     assert "Rank(" in run("reference/python-api.md")
     run("reference/report.md")
     assert "<html" in (tmp_path / "report.html").read_text()
-    assert run("contributing/architecture/overview.md") == "default/web -> n1\n"
+    assert run("contributing/architecture/scheduler.md") == "default/web -> n1\n"

@@ -1,4 +1,4 @@
-"""Rehearses faults on a Simulation: writes a candidate for each drill, has the engine run it, and judges the result."""
+"""These names rehearse faults on a Simulation, as `stowplan drill` does."""
 
 from stowplan_autoscaling.questions.drill.rehearsal import Rehearsal
 from stowplan_autoscaling.questions.drill.result import DrillReport, DrillResult

@@ -1,4 +1,4 @@
-"""The report of a comparison: one HTML file to show to others."""
+"""This function writes the report of a comparison, which is one HTML file to show to others."""
 
 from stowplan_autoscaling.questions.report.write import write_report
 

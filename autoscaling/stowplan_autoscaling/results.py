@@ -1,4 +1,4 @@
-"""What a run leaves behind: rows and events for a sink while it runs, and a report at the end."""
+"""These names describe what a run leaves behind: rows and events while it runs, and a report at the end."""
 
 from stowplan_autoscaling.cosim.results.folder import FolderSink, read_summary
 from stowplan_autoscaling.cosim.results.levels import Integrals

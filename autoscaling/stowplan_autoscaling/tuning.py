@@ -1,4 +1,4 @@
-"""This package searches the requests, HPA settings and cluster settings of a Simulation.
+"""These names search the requests, HPA settings and cluster settings of a Simulation.
 
 trials = Trials(source, document, executor, listener)
 search = Search(trials, plan_of(source), Rules(trials=8), Budget())

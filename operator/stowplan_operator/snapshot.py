@@ -1,4 +1,4 @@
-"""This package reads everything that a simulation needs from a cluster, without writing to it.
+"""These names read everything that a simulation needs from a cluster, without writing to it.
 
 result = write_snapshot(load_connection(), Path("cluster.json.gz"))     # raises SnapshotError, OSError
 result.counts, result.warnings

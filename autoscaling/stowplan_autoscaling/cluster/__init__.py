@@ -1,1 +1,4 @@
-"""A cluster in virtual time: API server, controllers, kubelets. They decide which pods there are, and when."""
+"""This package is a Kubernetes cluster in virtual time, without its autoscalers.
+
+The API server, admission, the controllers of kube-controller-manager, storage and the kubelets belong here.
+"""

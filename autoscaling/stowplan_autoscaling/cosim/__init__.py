@@ -1,6 +1,6 @@
 """This package simulates demand, pods, controllers, scheduler, kubelets and autoscalers on one virtual clock.
 
-The page docs/contributing/architecture/cosim.md describes the parts and their timing.
+All that one run needs belongs here: loading its Simulation, editing its objects, the engine and its results.
 """
 
 from typing import TYPE_CHECKING

@@ -1,4 +1,4 @@
-"""Drive a question: decide what to run next, and have the runs judged and worded.
+"""These names run the candidates of a Simulation and compare them, as `stowplan compare` does.
 
 plan = plan_of("simulation.yaml", seeds=5)
 report = compare(plan, "results/", LocalExecutor(jobs=2))

@@ -1,6 +1,7 @@
-"""Reads what a cluster looks like: manifests, dumps of kubectl, OpenB lists.
+"""This package reads and checks users' files, and turns any fault in them into an InputError of one line.
 
-`load_cluster` is the door. It only reads files; whatever is wrong with them becomes an InputError of one line.
+Readers of manifests, dumps and tables belong here, with the models of a Simulation, prices, and what is known of each
+cloud and workload kind.
 """
 
 from __future__ import annotations

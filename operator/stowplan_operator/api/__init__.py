@@ -1,5 +1,5 @@
-"""The thin async client of an API server: requests, watches, pods, server-side apply, events, leases.
+"""This package is the asynchronous client of the API server, and knows nothing of workers or handlers.
 
-It knows Kubernetes and nothing of workers or handlers. Nothing is imported here, so that the parts without IO (`call`,
-`kinds`, `decode`, `store`, `event_series`, `election`) can be had without the libraries of the others.
+Requests, watches, server-side apply, Events and Leases belong here, and this file imports none of them, so that the
+parts without I/O load alone.
 """

@@ -1,9 +1,7 @@
-"""This package is the command line. Each command has a module, and imports what it needs when it runs.
+"""This package is the command line, with one module for each command.
 
-`stowplan --help` must be quick, so nothing here may import numpy, pydantic or rich at the top of a module.
-
-Exit codes, for all commands: 0 it ran (whatever the result says); 1 it could not be finished; 2 the input or the
-arguments cannot be used. Errors are single lines on standard error that begin with "stowplan: error:".
+Options and printing belong here, and since --help must be quick, a command imports numpy, pydantic or rich only when it
+runs.
 """
 
 from __future__ import annotations

@@ -1,4 +1,8 @@
-"""The group of commands: commands are loaded when they are asked for, and errors are single lines."""
+"""The group of commands: commands are loaded when they are asked for, and errors are single lines.
+
+An error goes to standard error, and begins with "stowplan: error:". Every command exits with 1 if it could not be
+finished, and with 2 if its input or its arguments cannot be used.
+"""
 
 from __future__ import annotations
 

@@ -1,7 +1,4 @@
-"""The operator: from SchedulerProfiles to running workers, and from what the workers say to status.
+"""This package is the operator: kopf watches the custom resources, and `reconcile` says what should run.
 
-`reconcile` is the pure middle: it takes what is there and says what should be. Around it are shells: the kopf
-handlers (`kopf_handlers`) in a thread of their own (`kopf_thread`), the runtimes of workers (`children`,
-`deployments`), the writer of what should be (`writing`), and the process that holds them together
-(`operator_process`). docs/contributing/architecture/operator.md has the rules.
+All that the operator does for one resource belongs in that resource's folder, while `resources` has its model.
 """

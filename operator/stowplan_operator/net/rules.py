@@ -1,4 +1,9 @@
-"""What is allowed in a URL of a custom resource, and the error that says why one is not asked."""
+"""What is allowed in a URL of a custom resource, and the error that says why one is not asked.
+
+An address is checked three times: as text (`urls.check_url`), as what its name resolves to (`resolving`), and when a
+socket is made for it (`fetch.GuardedClient`). The operator checks the extenders of every profile in this way, and
+workers and simulations check them again when they call one. docs/security.md says what is refused.
+"""
 
 from __future__ import annotations
 

@@ -1,6 +1,6 @@
-"""This package has the steps of `stowplan plan`. The commands and the operator share their `driver`.
+"""This package has the steps of `stowplan plan`, `tune` and `drill`, which the commands and the operator share.
 
-report = plan(Inputs(snapshot="cluster.json"), "out", Proposal(files=["change.yaml"]))
+The reading of a proposed change belongs here, as does the `driver` that takes a question through its stages.
 """
 
 from __future__ import annotations

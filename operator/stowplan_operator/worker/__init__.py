@@ -1,1 +1,4 @@
-"""A live scheduler: what it runs with, the pure machine that decides, and the shell that talks to a cluster."""
+"""This package is a live scheduler, which runs the scheduler core against a cluster.
+
+The machine that decides without I/O belongs here, and so does the shell that watches and writes for it.
+"""

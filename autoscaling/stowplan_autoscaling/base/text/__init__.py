@@ -1,1 +1,4 @@
-"""What all output is made of: blocks, sentences, durations and the names of settings."""
+"""This package has the parts that all output is made of.
+
+Blocks, sentences, amounts, durations and the names of settings belong here, and whole answers do not.
+"""

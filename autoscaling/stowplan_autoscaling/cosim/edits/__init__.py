@@ -1,1 +1,4 @@
-"""Edits of users' objects: how they are made, tried in a run, written as patches, and undone."""
+"""This package changes users' objects for a run, as --set or a proposed fix does.
+
+The keys of --set belong here, while `questions.patches` writes the files that users apply.
+"""

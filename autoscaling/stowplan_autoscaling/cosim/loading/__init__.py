@@ -1,1 +1,4 @@
-"""Reads a Simulation and the files that it names. The entry point is `load.load_simulation`."""
+"""This package reads a Simulation and the files that it names, beginning with `load.load_simulation`.
+
+Whatever checks or prepares the objects before a run belongs here, as do the questions that need no run.
+"""

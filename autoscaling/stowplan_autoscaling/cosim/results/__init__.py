@@ -1,1 +1,4 @@
-"""What a run leaves behind: rows and events for a sink while it runs, and a report at the end."""
+"""This package has the records of a results directory, and writes those of a run.
+
+Rows, events, the report of a run, and the codes and sentences of findings belong here.
+"""

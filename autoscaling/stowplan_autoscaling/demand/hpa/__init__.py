@@ -1,1 +1,4 @@
-"""The horizontal pod autoscaler of Kubernetes v1.37.2: objects, admission, and the controller as pure functions."""
+"""This package is the HorizontalPodAutoscaler controller of Kubernetes v1.37.2.
+
+Its objects, their admission and each rule of a sync, such as the tolerance or the stabilization window, belong here.
+"""

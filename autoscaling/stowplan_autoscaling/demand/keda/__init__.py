@@ -1,5 +1,4 @@
-"""KEDA: activation and cool-down on top of an HPA, and external metrics for it.
+"""This package is KEDA, which adds activation, a cooldown and external metrics to an HPA.
 
-`poll` decides without doing anything; `Keda` runs it in virtual time. docs/contributing/architecture/demand.md shows
-where the values come from.
+ScaledObjects, their scalers and the loop that polls them belong here.
 """

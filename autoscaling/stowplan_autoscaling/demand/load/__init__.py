@@ -1,5 +1,4 @@
-"""Demand: load over time, and what it does to pods: CPU, memory, queues, latency.
+"""This package models load over time, and the CPU, memory, queues and latency that it causes in pods.
 
-`series` and `recorded` say how much arrives when, `arrivals` and `simkube` which single things happen; `service`,
-`worker` and `batch` turn it into use. See docs/contributing/architecture/demand.md.
+Shapes and recordings of arrivals belong here, and so do the models of services and of queue workers.
 """

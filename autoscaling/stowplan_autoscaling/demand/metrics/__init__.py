@@ -1,9 +1,5 @@
-"""The path from what pods use to what an autoscaler sees: housekeeping, scrapes, windows, adapters, age.
+"""This package models the path from what pods use to what an autoscaler sees.
 
-    usage  -> housekeeping -> metrics-server -> resource metrics
-    series -> Prometheus   -> adapter        -> custom and external metrics
-
-Both together are `MetricsApis`, the client of the HPA controller.
-
-docs/contributing/architecture/demand.md lists the defaults and their sources.
+The kubelet's housekeeping, metrics-server, and a simulated Prometheus with its adapter belong here, each with its
+delay.
 """

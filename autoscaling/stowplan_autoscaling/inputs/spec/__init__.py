@@ -1,1 +1,4 @@
-"""The models of the kinds Simulation and NodePool. Imports nothing, so that one model can be used alone."""
+"""This package has the pydantic models of the kinds Simulation and NodePool.
+
+A field that users write belongs here, while the checks that need other files are in `cosim.loading`.
+"""

@@ -1,1 +1,4 @@
-"""Put a result into words: the headline, the cards and tables, and the next step. No verdict is decided here."""
+"""This package puts a result into words, and decides no verdict.
+
+The headline, the cards, the tables and the next step belong here.
+"""

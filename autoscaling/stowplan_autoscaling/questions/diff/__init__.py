@@ -1,5 +1,5 @@
-"""The review of a change. `records.records_of` describes a pair of objects, both before and after they are loaded.
+"""This package describes a change as one record for each field that differs.
 
-`manifests` pairs the objects that users wrote, and `loaded` those of two loaded simulations. Coverage, the judge and
-the answers are views of the records.
+The pairing of objects, as users wrote them and as they are loaded, belongs here, and later stages only read the
+records.
 """

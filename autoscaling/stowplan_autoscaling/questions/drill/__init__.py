@@ -1,1 +1,4 @@
-"""Rehearses faults on a Simulation: writes a candidate for each drill, has the engine run it, and judges the result."""
+"""This package rehearses faults on a Simulation, for `stowplan drill`.
+
+Each drill's candidate, the judgement of its run and the trial of its fixes belong here.
+"""

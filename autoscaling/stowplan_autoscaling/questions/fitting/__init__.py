@@ -1,7 +1,6 @@
-"""This package turns a snapshot and recorded history into a Simulation directory. It uses no network and no clock.
+"""This package turns a snapshot and its history into a Simulation directory, without a network or a clock.
 
-files = fit(read_objects("cluster.json"), history, change, Settings())      # raises InputError
-source = write_directory("out", files)                                      # what `compare` reads
+Whatever is measured from recorded series belongs here, and as the first stage it imports no other.
 """
 
 from __future__ import annotations

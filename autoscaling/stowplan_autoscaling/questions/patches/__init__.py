@@ -1,1 +1,4 @@
-"""Write an edit as a patch and its undo, or merge it into a repository."""
+"""This package writes an edit as files that users apply.
+
+Patches, their undo, a provider's commands and the merge into a repository belong here.
+"""

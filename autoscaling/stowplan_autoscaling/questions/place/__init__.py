@@ -1,1 +1,4 @@
-"""Places the pods of a cluster with one scheduler configuration, to the end, and measures what came of it."""
+"""This package places the pods of a cluster with one scheduler configuration, for `stowplan simulate`.
+
+That placement, which has no load and no autoscaler, belongs here with its measures.
+"""

@@ -1,1 +1,4 @@
-"""Drive a question: decide what to run next, and have the runs judged and worded."""
+"""This package compares candidates with a baseline, for `stowplan plan` and `stowplan compare`.
+
+The choice of what to run next belongs here, such as a small run, the usual peak or the trial of a fix.
+"""

@@ -1,1 +1,4 @@
-"""The report of a comparison: one HTML file to show to others."""
+"""This package writes the HTML report of an answer as one file.
+
+Its sections, charts, styles and scripts belong here.
+"""

@@ -1,1 +1,4 @@
-"""Make, measure and store runs."""
+"""This package makes, measures and stores the runs of a question.
+
+Executors, the measures of a finished run and the stored comparison belong here.
+"""

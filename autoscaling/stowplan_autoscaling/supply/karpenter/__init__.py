@@ -1,4 +1,6 @@
-"""Karpenter's decisions: which machines to launch for pending pods, and which nodes to take away.
+"""This package makes the decisions of Karpenter.
+
+Its rules for provisioning, consolidation and drift belong here, while `supply.loops` carries them out.
 
     engine = Engine(options)                                     # what all rounds share
     catalogue = Catalogue(pools, tables, daemon_pods, options, engine.axis)

@@ -1,1 +1,4 @@
-"""Speed of the scheduler core, measured the way the real scheduler is measured beside it."""
+"""This package measures the speed of the scheduler core, for `stowplan bench`.
+
+Its workloads and its timing belong here, and follow those with which kube-scheduler is measured beside it.
+"""

@@ -1,1 +1,4 @@
-"""Scaling tests against a real cluster: steps of load, and PromQL expectations with deadlines. See docs/check.md."""
+"""This package runs a scaling test against a real cluster, for `stowplan check`.
+
+Its steps of load, its PromQL expectations and its cleanup belong here.
+"""

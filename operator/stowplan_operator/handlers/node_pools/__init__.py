@@ -1,1 +1,4 @@
-"""Run the NodePools, and report their status and metrics."""
+"""This package runs the NodePools, and reports their status and metrics.
+
+The watches and the timing of scans belong here, and `engine` has what one scan decides and does.
+"""

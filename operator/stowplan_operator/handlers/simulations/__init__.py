@@ -1,5 +1,4 @@
 """This package runs Simulation resources, and the simulations that gate the rollout of a SchedulerProfile.
 
-`status`, `gate`, `prediction` and `runs` are pure, and part of `reconcile`: they say which runs are wanted and what
-status says. `service` carries that out with `child`, `jobs`, `reports` and `observing`.
+Starting those runs, their status and their reports belong here, and `runner` is the process of one run.
 """

@@ -1,7 +1,6 @@
 """This package reads a cluster's history from Prometheus, or from a store with its query API.
 
-with Client(direct_endpoint("http://prometheus:9090", Credentials())) as client:    # raises PrometheusError
-    history = read_history(client, start, end)
+Its discovery, the client and the PromQL queries of a history belong here.
 """
 
 from __future__ import annotations

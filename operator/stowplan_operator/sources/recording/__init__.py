@@ -1,4 +1,7 @@
-"""A recording: one file with a cluster's objects and everything that was read from its Prometheus."""
+"""This package stores a cluster's objects and everything that was read from its Prometheus in one file.
+
+The layout of that file, its reader and its writer belong here.
+"""
 
 from __future__ import annotations
 

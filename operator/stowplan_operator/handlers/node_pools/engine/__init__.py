@@ -1,5 +1,5 @@
-"""Live node pools: the simulation's Cluster Autoscaler engine, run against a real cluster.
+"""This package runs the simulation's Cluster Autoscaler against a real cluster, beginning with `controller`.
 
-`controller` is the entry point. It has no clock of its own and talks to the API server through one `Caller`, so the
-fault simulation runs the same code as the operator. See docs/contributing/architecture/operator.md.
+One scan of the pools belongs here, with no clock and only one `Caller` to the API server, so that the fault simulation
+runs the same code.
 """

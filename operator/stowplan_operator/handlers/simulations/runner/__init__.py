@@ -1,5 +1,4 @@
-"""This package runs a Simulation resource in its own process, which begins in `__main__.py`.
+"""This package is the process that runs one Simulation resource, as a child of the operator or as a Job.
 
-It hands a question to the driver that `stowplan plan` uses. The operator starts it
-(`handlers.simulations`) and imports only `messages`.
+What turns a request into a question for the driver of `stowplan plan`, and its answer into an outcome, belongs here.
 """
