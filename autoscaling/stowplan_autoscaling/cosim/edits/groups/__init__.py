@@ -1,1 +1,1 @@
-"""Edits of node groups and of the Cluster Autoscaler: how a run takes them, and how a user makes them."""
+"""Check the edits of node groups and of the Cluster Autoscaler, and give them to a run."""
