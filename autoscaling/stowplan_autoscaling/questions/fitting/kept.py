@@ -12,6 +12,7 @@ import msgspec
 import numpy as np
 from pydantic import BaseModel
 
+import stowplan_autoscaling
 import stowplan_scheduler
 from stowplan_scheduler import __version__
 
@@ -80,7 +81,7 @@ def _checksum(fitted: Fit) -> str:
 @cache
 def _code_digest() -> str:
     """Return a digest of the fit's source code, because all commits between two releases have the same version."""
-    packages = Path(__file__).parents[1], Path(stowplan_scheduler.__file__).parent
+    packages = Path(stowplan_autoscaling.__file__).parent, Path(stowplan_scheduler.__file__).parent
     return _digest(*(path.read_bytes() for package in packages for path in sorted(package.rglob("*.py"))))
 
 
