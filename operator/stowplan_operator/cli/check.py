@@ -62,7 +62,7 @@ def check(
       2  the file, a query, an object of a dry run or the arguments cannot be used,
          or another run has the objects; nothing was changed
     """  # noqa: D301 - click looks for the character \b
-    from stowplan_operator.planning import PrometheusSource
+    from stowplan_operator.planning.sources import PrometheusSource
 
     from .check_run import run_check
 

@@ -8,7 +8,9 @@ from dataclasses import fields
 from typing import Any
 
 from stowplan_operator.api.connection import ConnectionSettingsError
-from stowplan_operator.planning import Inputs, Prepared, Proposal, prepared
+from stowplan_operator.planning.proposal.change import Proposal
+from stowplan_operator.planning.sources import Inputs
+from stowplan_operator.planning.steps import Prepared, prepared
 from stowplan_operator.sources.prometheus import PrometheusError, SettingsError
 from stowplan_operator.sources.snapshot.listing import SnapshotError
 

@@ -22,7 +22,7 @@ from .options.repeating import repeated_options, spelled_options
 from .options.settings import announce_settings
 
 if TYPE_CHECKING:
-    from stowplan_operator.planning import Inputs
+    from stowplan_operator.planning.sources import Inputs
     from stowplan_operator.sources.recording import Recording
 
 CommandName = Literal["plan", "tune", "drill"]

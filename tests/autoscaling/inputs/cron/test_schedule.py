@@ -10,9 +10,8 @@ from hypothesis import given
 from hypothesis import strategies as st
 
 from stowplan_autoscaling.base.kernel import SECOND
-from stowplan_autoscaling.cluster.controllers.cron_job import parse_schedule
 from stowplan_autoscaling.inputs.cron.errors import ScheduleError
-from stowplan_autoscaling.inputs.cron.schedule import CronSchedule, parse_duration
+from stowplan_autoscaling.inputs.cron.schedule import CronSchedule, parse_duration, parse_schedule
 
 EPOCH = datetime(1970, 1, 1, tzinfo=UTC)
 

@@ -10,8 +10,8 @@ from collections.abc import Iterable
 from functools import lru_cache
 from typing import Final
 
-from stowplan_autoscaling.cluster.controllers.cron_job import Schedule, parse_schedule
 from stowplan_autoscaling.cluster.int_or_percent import scaled_value
+from stowplan_autoscaling.inputs.cron.schedule import Schedule, parse_schedule
 from stowplan_autoscaling.supply.karpenter.node_pools import Budget, NodePool
 from stowplan_autoscaling.supply.karpenter.pool_counts import PoolCounts
 

@@ -21,11 +21,12 @@ from stowplan_autoscaling.questions.runs.executors.runner import Progress, RunFa
 from stowplan_autoscaling.questions.runs.storage.comparison import ComparisonReport
 from stowplan_autoscaling.questions.tune.result import TuningReport
 from stowplan_operator.api.connection import ConnectionSettingsError
-from stowplan_operator.planning import Prepared, PrometheusError
 from stowplan_operator.planning.driver import advised, answered
 from stowplan_operator.planning.question import Listener
 from stowplan_operator.planning.sources import Report, silent
+from stowplan_operator.planning.steps import Prepared
 from stowplan_operator.resources.problems import ProfileError
+from stowplan_operator.sources.prometheus import PrometheusError
 from stowplan_operator.sources.snapshot.listing import SnapshotError
 from stowplan_scheduler.plugins.registry import load_third_party
 

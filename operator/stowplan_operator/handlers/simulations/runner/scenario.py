@@ -28,10 +28,11 @@ from stowplan_autoscaling.questions.fitting.directory import CURRENT, PROPOSED, 
 from stowplan_autoscaling.questions.judge.plan import Plan
 from stowplan_autoscaling.questions.runs.executors.dask import DaskExecutor
 from stowplan_autoscaling.questions.runs.executors.runner import InProcess
-from stowplan_operator.planning import Proposal, Sources
+from stowplan_operator.planning.proposal.change import Proposal
 from stowplan_operator.planning.question import Question
 from stowplan_operator.planning.simulation_questions import with_change
 from stowplan_operator.planning.simulation_sources import GatedProfile, WrittenSources, document_of
+from stowplan_operator.planning.sources import Sources
 from stowplan_scheduler import __version__
 from stowplan_scheduler.framework.handle import PluginFactory
 
