@@ -27,7 +27,8 @@ def register_handlers(registry: kopf.OperatorRegistry, enqueue: Callable[[Sighti
     async def on_node_pool(*, type: str | None, body: kopf.Body, **_: Any) -> None:
         """Queue a NodePool. `NodePools` (node_pools/running.py) reconciles it in a task of its own.
 
-        Each of its scans calls `PoolController.scan` (../pools/controller.py), which recommends, adds or removes nodes.
+        Each scan calls `PoolController.scan` (node_pools/engine/controller.py), which recommends, adds or removes
+        nodes.
         """
         enqueue(Sighting(NODE_POOL, dict(body), is_gone=type == "DELETED"))
 

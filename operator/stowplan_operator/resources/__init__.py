@@ -1,4 +1,5 @@
 """This package defines the custom resources SchedulerProfile, NodePool and Simulation.
 
-The models of their spec and status, their validation and their CRDs belong here, and `handlers` acts on them.
+Their models, status, validation and CRDs belong here, except for the fields that a run reads, which come from
+`stowplan_autoscaling.inputs.spec`.
 """

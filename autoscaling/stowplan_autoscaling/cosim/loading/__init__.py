@@ -1,4 +1,4 @@
 """This package reads a Simulation and the files that it names, beginning with `load.load_simulation`.
 
-Whatever checks or prepares the objects before a run belongs here, as do the questions that need no run.
+Whatever checks or prepares the objects before a run belongs here, as do simple queries of what was loaded.
 """

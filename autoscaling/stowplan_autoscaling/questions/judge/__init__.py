@@ -1,4 +1,4 @@
 """This package turns objects and runs into a verdict and a cost.
 
-Each check for harm belongs here, and so do the detectors of what is wrong today.
+A new harm belongs in `checks`, or in `verdicts` if only a run shows it, and a fault of the real cluster in `today`.
 """

@@ -101,7 +101,7 @@ class _Value:
 
 
 class ScenarioMetrics:
-    """Implements stowplan_autoscaling.demand.hpa.MetricsClient."""
+    """Implements stowplan_autoscaling.demand.hpa.metrics.MetricsClient."""
 
     def __init__(self, world: World, agenda: Agenda) -> None:
         """Starts the scrapers."""
