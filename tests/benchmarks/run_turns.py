@@ -25,7 +25,7 @@ sys.stdin.readline()
 from stowplan_operator.cli import main, simulation_run
 
 def engine():
-    from stowplan_autoscaling.cosim.engine import run
+    from stowplan_autoscaling.cosim import run
 
     def in_turns(simulation, *, progress, **others):
         began, due = time.process_time(), 0.0

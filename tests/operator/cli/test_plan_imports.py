@@ -12,7 +12,8 @@ from support.pull_requests import workload
 ENGINE = (
     "stowplan_autoscaling.cosim.engine",
     "stowplan_autoscaling.cosim.loading.load",
-    "stowplan_autoscaling.demand",
+    "stowplan_autoscaling.demand.hpa",
+    "stowplan_autoscaling.demand.load",
     "stowplan_autoscaling.questions.tune",
     "stowplan_autoscaling.supply",
     "stowplan_scheduler.scheduler",

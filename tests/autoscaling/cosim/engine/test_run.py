@@ -27,9 +27,9 @@ from support.simulations import write
 
 RUN = """
 import sys
-from stowplan_autoscaling.cosim.engine import run
+from stowplan_autoscaling.cosim import run
 from stowplan_autoscaling.resources import load_simulation
-from stowplan_autoscaling.cosim.results import FolderSink
+from stowplan_autoscaling.results import FolderSink
 with FolderSink(sys.argv[2]) as sink:
     run(load_simulation(sys.argv[1]), sink=sink)
 """

@@ -27,7 +27,7 @@ AGAIN = """
 import sys
 from pathlib import Path
 from stowplan_autoscaling.questions.plan.comparison import read_comparison
-from stowplan_autoscaling.questions.report import write_report
+from stowplan_autoscaling.report import write_report
 folder, page = sys.argv[1:]
 write_report(read_comparison(Path(folder, "comparison.json").read_bytes()), folder, page)
 assert "bokeh" not in sys.modules
