@@ -36,7 +36,16 @@ def test_a_review_that_ends_at_the_diff_imports_no_engine(tmp_path):
     assert set(ENGINE) & set(done.stderr.split()) == set()
 
 
-@pytest.mark.parametrize("name", ["autoscaling.cosim", "autoscaling.questions.fitting", "operator.planning"])
+@pytest.mark.slow
+def test_a_program_that_reads_a_comparison_imports_no_engine():
+    program = "import sys; from stowplan_autoscaling.experiment import read_comparison; print(*sys.modules)"
+    done = subprocess.run([sys.executable, "-c", program], capture_output=True, text=True, check=True)
+    assert "stowplan_autoscaling.cosim.engine.run" not in done.stdout.split()
+
+
+@pytest.mark.parametrize(
+    "name", ["autoscaling.cosim", "autoscaling.experiment", "autoscaling.questions.fitting", "operator.planning"]
+)
 def test_a_lazy_package_has_all_that_it_exports(name):
     package = import_module(f"stowplan_{name}")
     assert [export for export in package.__all__ if not hasattr(package, export)] == []
