@@ -6,7 +6,7 @@ from copy import deepcopy
 from stowplan_autoscaling.experiment import plan_of
 from stowplan_autoscaling.questions.fitting import Change, Settings, write_directory
 from stowplan_autoscaling.questions.judge.confidence.coverage import changes_of, coverage_of
-from stowplan_operator.planning.surveyed_fit import survey_and_fit
+from stowplan_operator.planning.fitting import analyze_and_fit
 from stowplan_operator.sources.snapshot.redaction import redact
 
 
@@ -33,7 +33,7 @@ def loaded(folder, cluster, *manifests):
         [redact(value) for value in json.loads(json.dumps(some))] for some in (cluster.items, manifests)
     )
     change = Change(files={"change.yaml": changed}) if changed else None
-    return plan_of(write_directory(str(folder), survey_and_fit(objects, None, change, Settings(seeds=1))))
+    return plan_of(write_directory(str(folder), analyze_and_fit(objects, None, change, Settings(seeds=1))))
 
 
 def blocking(plan):

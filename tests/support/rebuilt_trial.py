@@ -43,8 +43,8 @@ from stowplan_autoscaling.questions.runs.executors.runner import InProcess
 from stowplan_autoscaling.results import Recorder, RunHeader
 from stowplan_autoscaling.supply.loops.node_taints import set_unschedulable
 from stowplan_operator.garbage import relax_collector
+from stowplan_operator.planning.fitting import analyze_and_fit
 from stowplan_operator.planning.gate import statuses_of
-from stowplan_operator.planning.surveyed_fit import survey_and_fit
 from support.furnished_clusters import OTHER_VALUES, furnished, placement_values
 
 COUNT, PER_CLUSTER = 150, 5
@@ -172,7 +172,7 @@ def written_case(case, folder):
         edit, change = random_edit(cluster, rng)
         root = Path(folder, f"case-{case}-{attempt}")
         try:
-            files = survey_and_fit(cluster.objects, history, change, Settings(catalog=cluster.catalog, seeds=1))
+            files = analyze_and_fit(cluster.objects, history, change, Settings(catalog=cluster.catalog, seeds=1))
             plan = plan_of(write_directory(str(root), files), most_seeds=4)
         except InputError as error:
             refusal = error

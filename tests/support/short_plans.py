@@ -6,7 +6,7 @@ from stowplan_autoscaling.base.kernel import MINUTE
 from stowplan_autoscaling.cosim.loading.owners import put
 from stowplan_autoscaling.cosim.loading.queries.cron_triggers import WEEKLY_PERIODS
 from stowplan_autoscaling.experiment import plan_of
-from stowplan_autoscaling.questions.fitting import simulation
+from stowplan_autoscaling.questions.fitting import preparing
 from stowplan_operator.cli import plan_start
 from stowplan_operator.planning import Inputs, Proposal, prepared
 from stowplan_operator.planning.question import Question
@@ -25,7 +25,7 @@ def coarsen_runs(monkeypatch):
 
     It keeps its whole window and its usual peak. Use this for a load that changes a few times a day.
     """
-    snapshot_spec = simulation.snapshot_spec
+    snapshot_spec = preparing.snapshot_spec
     periods = {**WEEKLY_PERIODS, ("sampling", "period"): "5m"}
 
     def coarse_spec(*arguments):
@@ -34,7 +34,7 @@ def coarsen_runs(monkeypatch):
             spec = put(spec, path, value)
         return spec
 
-    monkeypatch.setattr(simulation, "snapshot_spec", coarse_spec)
+    monkeypatch.setattr(preparing, "snapshot_spec", coarse_spec)
 
 
 def write_simulation(folder, **proposal):

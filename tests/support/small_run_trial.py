@@ -25,10 +25,10 @@ from stowplan_autoscaling.questions.runs.executors.executor import Silent
 from stowplan_autoscaling.questions.runs.executors.runner import InProcess
 from stowplan_autoscaling.questions.runs.measuring import read_measures
 from stowplan_operator.garbage import relax_collector
+from stowplan_operator.planning.fitting import analyze_and_fit
 from stowplan_operator.planning.gate import statuses_of, tripped
 from stowplan_operator.planning.question import Question
 from stowplan_operator.planning.quick import Gate, small_answer
-from stowplan_operator.planning.surveyed_fit import survey_and_fit
 from support.varied_clusters import cluster_of
 
 CASES, PER_CLUSTER = 200, 10
@@ -138,7 +138,7 @@ def written_case(case, folder):
     edit, change = random_edit(cluster, np.random.default_rng([2, case]))
     root, baseline = Path(folder, f"case-{case}"), Path(folder, f"baseline-{case // PER_CLUSTER}").absolute()
     source = write_directory(
-        str(root), survey_and_fit(cluster.objects, history, change, Settings(catalog=cluster.catalog, seeds=2))
+        str(root), analyze_and_fit(cluster.objects, history, change, Settings(catalog=cluster.catalog, seeds=2))
     )
     if not (root / "runs").exists():
         (root / "runs").mkdir()

@@ -1,7 +1,7 @@
 """Run the detectors of today's faults on a snapshot."""
 
+from stowplan_autoscaling.questions.judge.today.analysis import dump_of
 from stowplan_autoscaling.questions.judge.today.detectors import dump_findings
-from stowplan_autoscaling.questions.judge.today.surveying import dump_of
 
 
 def symptoms_of(objects, history=None, messages=()):

@@ -10,7 +10,7 @@ from benchmarks.typical_cluster import TypicalCluster
 from benchmarks.typical_plan import served
 from stowplan_autoscaling.cosim.loading.queries.placement import Placement
 from stowplan_autoscaling.experiment import plan_of
-from stowplan_autoscaling.questions.fitting import Settings, Signal, fit, simulation
+from stowplan_autoscaling.questions.fitting import Settings, Signal, fit, preparing
 from stowplan_autoscaling.questions.plan.small_run.reach import reach_of
 from stowplan_operator.planning import Inputs, quick
 from stowplan_operator.sources.recording import Contents, write_recording
@@ -149,8 +149,8 @@ def test_a_doubt_about_the_price_does_not_delay_the_answer_about_harm(plan):
 
 @pytest.mark.slow
 def test_the_replay_and_the_short_run_of_today_share_one_load_of_the_snapshot(plan, monkeypatch):
-    calls, load = [], simulation.load_snapshot
-    monkeypatch.setattr(simulation, "load_snapshot", lambda *arguments: calls.append(arguments) or load(*arguments))
+    calls, load = [], preparing.load_snapshot
+    monkeypatch.setattr(preparing, "load_snapshot", lambda *arguments: calls.append(arguments) or load(*arguments))
     monkeypatch.setattr("stowplan_operator.planning.inquiry._LONG_REPLAY", 0)
     result, _ = plan("--details", "--no-report", "--seeds=1", shape=FEW)
     assert "simulating some minutes of today's state" in result.stderr

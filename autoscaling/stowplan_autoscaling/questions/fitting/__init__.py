@@ -10,17 +10,21 @@ from typing import TYPE_CHECKING
 from stowplan_autoscaling.base.lazy import lazy_exports
 
 if TYPE_CHECKING:
+    from .change import Change
     from .directory import claim_directory, write_directory
     from .history import History, Series, Signal
-    from .simulation import Change, Settings, fit
+    from .settings import Settings
+    from .simulation import fit
     from .snapshot import read_objects
 else:
     __getattr__ = lazy_exports(
         __name__,
         {
+            ".change": "Change",
             ".directory": "claim_directory write_directory",
             ".history": "History Series Signal",
-            ".simulation": "Change Settings fit",
+            ".settings": "Settings",
+            ".simulation": "fit",
             ".snapshot": "read_objects",
         },
     )

@@ -14,7 +14,8 @@ from stowplan_autoscaling.inputs.errors import InputError
 
 from .history import History
 from .output import Output
-from .simulation import Settings, load_snapshot, snapshot_spec
+from .preparing import load_snapshot, snapshot_spec
+from .settings import Settings
 from .snapshot import Object, key_of
 
 

@@ -1,4 +1,4 @@
-"""Numbers for people, beyond those of judge.amounts: numbers that may be missing, short numbers, lists."""
+"""Numbers for people, beyond those of base.text.amounts: numbers that may be missing, short numbers, lists."""
 
 from __future__ import annotations
 

@@ -19,7 +19,7 @@ from stowplan_autoscaling.questions.judge.confidence.backtest import backtest_of
 from stowplan_autoscaling.questions.judge.confidence.coverage import coverage_of
 from stowplan_autoscaling.questions.judge.confidence.wait_backtest import wait_gap
 from stowplan_autoscaling.questions.runs.executors.cell import run_cell
-from stowplan_operator.planning.surveyed_fit import survey_and_fit
+from stowplan_operator.planning.fitting import analyze_and_fit
 from support.recorded_cluster import NAMESPACE, START, Life, RecordedCluster, container
 
 LENGTH = 1800
@@ -89,7 +89,7 @@ class Story:
             start=START, end=START + LENGTH, step=30, coarse_step=90, rate_window=90, signals=self.signals
         )
         return plan_of(
-            write_directory(str(folder / "plan"), survey_and_fit(self.cluster.objects, history, None, Settings()))
+            write_directory(str(folder / "plan"), analyze_and_fit(self.cluster.objects, history, None, Settings()))
         )
 
 
@@ -295,7 +295,7 @@ def test_a_written_pool_allows_for_the_pods_that_only_the_history_has(owner, pol
     build.setdefault("spec", {})["taints"] = [{"key": "ci", "effect": "NoSchedule"}]
     story.pod("runner-1", "node-1", 300, 300, 900, **owner)
     history = History(start=START, end=START + LENGTH, step=30, coarse_step=90, rate_window=90, signals=story.signals)
-    files = survey_and_fit(story.cluster.objects, history, Change(migrates=True), Settings())
+    files = analyze_and_fit(story.cluster.objects, history, Change(migrates=True), Settings())
     pools = {pool["metadata"]["name"]: pool["spec"] for pool in yaml.safe_load_all(files["data/nodepools.yaml"])}
     assert pools["build"]["disruption"]["consolidationPolicy"] == policy
     assert pools["web"]["disruption"]["consolidationPolicy"] == "WhenEmptyOrUnderutilized"

@@ -31,7 +31,7 @@ from stowplan_autoscaling.questions.fitting import Change, Settings, Signal, wri
 from stowplan_autoscaling.questions.fitting.timeline.clock import clock_spec
 from stowplan_autoscaling.questions.judge.confidence.coverage import changes_of, coverage_of
 from stowplan_autoscaling.questions.runs.measures.footprints import Footprint
-from stowplan_operator.planning.surveyed_fit import survey_and_fit
+from stowplan_operator.planning.fitting import analyze_and_fit
 from stowplan_operator.sources.snapshot.redaction import redact
 
 WEB = "Deployment team-00/web-000"
@@ -67,7 +67,7 @@ def planned(folder, change, *, objects=None, without=None, has_history=True, war
     ]
     settings = Settings(catalog=cluster().catalog, seeds=1, warnings=warnings, gaps=gaps)
     return plan_of(
-        write_directory(str(folder), survey_and_fit(stored[0], history, Change(files={"c.yaml": stored[1]}), settings))
+        write_directory(str(folder), analyze_and_fit(stored[0], history, Change(files={"c.yaml": stored[1]}), settings))
     )
 
 

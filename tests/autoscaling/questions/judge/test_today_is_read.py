@@ -12,9 +12,9 @@ from stowplan_autoscaling.questions.fitting import Settings, write_directory
 from stowplan_autoscaling.questions.judge.today.short_run import Suspects
 from stowplan_autoscaling.questions.plan.without_replay import describe_cluster
 from stowplan_operator.planning import Prepared
+from stowplan_operator.planning.fitting import analyze_and_fit
 from stowplan_operator.planning.present import Present
 from stowplan_operator.planning.sources import Cluster, Sources
-from stowplan_operator.planning.surveyed_fit import survey_and_fit
 from stowplan_scheduler.quantity import NANOS, parse_quantity
 from support.sweeps import sampled
 from support.varied_clusters import cluster_named
@@ -44,7 +44,7 @@ def scattered(objects, rng):
 def answers(objects, history, catalog, folder):
     """Return the answer without any run, and the one with the short run that --details makes."""
     settings = Settings(catalog=catalog, surveys_nodes=True, seeds=1)
-    source = write_directory(str(folder / "out"), survey_and_fit(objects, history, None, settings))
+    source = write_directory(str(folder / "out"), analyze_and_fit(objects, history, None, settings))
     sources = Sources(start=history.start, end=history.end)
     present = Present.of(
         Prepared(

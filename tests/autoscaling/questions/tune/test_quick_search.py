@@ -18,7 +18,7 @@ from stowplan_autoscaling.questions.tune.quick.search import QuickSearch
 from stowplan_autoscaling.questions.tune.wording import NOT_PATCHED, notes
 from stowplan_autoscaling.tuning import Budget, Rules
 from stowplan_operator.planning import Tuning, tune
-from stowplan_operator.planning.surveyed_fit import survey_and_fit
+from stowplan_operator.planning.fitting import analyze_and_fit
 from support.recorded_cluster import hpa
 from support.simulations import write
 from support.sweeps import EXHAUSTIVE
@@ -42,7 +42,7 @@ def fitted(folder, shape, edit=lambda objects: objects):
     cluster, history = cluster_named(shape)
     objects = edit(json.loads(json.dumps(cluster.objects)))
     return write_directory(
-        str(folder / "fit"), survey_and_fit(objects, history, None, Settings(catalog=cluster.catalog))
+        str(folder / "fit"), analyze_and_fit(objects, history, None, Settings(catalog=cluster.catalog))
     )
 
 

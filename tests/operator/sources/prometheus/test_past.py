@@ -13,8 +13,8 @@ from stowplan_autoscaling.questions.fitting.history import Signal
 from stowplan_autoscaling.questions.judge.today.short_run import Suspects
 from stowplan_autoscaling.questions.plan.without_replay import describe_cluster
 from stowplan_operator.handlers.simulations.runner.summary import summary_of
+from stowplan_operator.planning.fitting import analyze_and_fit
 from stowplan_operator.planning.question import Answer
-from stowplan_operator.planning.surveyed_fit import survey_and_fit
 from stowplan_operator.sources.prometheus import Client, Credentials, direct_endpoint, read_history
 from stowplan_operator.sources.prometheus.queries import Queries
 from support.prometheus import serving
@@ -124,7 +124,9 @@ def history(url):
 
 
 def files_of(cluster, history):
-    return survey_and_fit(json.loads(json.dumps(cluster.objects)), history, None, Settings(surveys_nodes=True, seeds=1))
+    return analyze_and_fit(
+        json.loads(json.dumps(cluster.objects)), history, None, Settings(surveys_nodes=True, seeds=1)
+    )
 
 
 @pytest.fixture(scope="module")

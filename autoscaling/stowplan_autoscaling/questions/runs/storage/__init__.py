@@ -1,1 +1,1 @@
-"""The stored records of a comparison, and the results directory that they are written to."""
+"""The stored records of a comparison, and how they are written."""

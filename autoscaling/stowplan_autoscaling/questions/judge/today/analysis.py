@@ -21,7 +21,7 @@ from stowplan_autoscaling.cosim.results.survey import (
     SYMPTOMS_FILE,
 )
 from stowplan_autoscaling.questions.fitting.history import History
-from stowplan_autoscaling.questions.fitting.simulation import Reading
+from stowplan_autoscaling.questions.fitting.preparing import PreparedSnapshot
 from stowplan_autoscaling.questions.fitting.snapshot import Owners
 from stowplan_autoscaling.questions.fitting.survey.last_usage import with_last_usage
 from stowplan_autoscaling.questions.fitting.survey.other_schedulers import with_other_schedulers
@@ -34,22 +34,22 @@ from .pool_sizes import pool_sizes
 from .started import read_cluster
 
 
-def survey_snapshot(reading: Reading) -> dict[str, bytes]:
+def analyze_snapshot(prepared: PreparedSnapshot) -> dict[str, bytes]:
     """Return the files that say what is wrong today, by path. Raises InputError.
 
-    Every question gets the symptoms. The nodes are surveyed only if the settings ask for that and nothing changes,
-    since the survey has to start the whole cluster.
+    Every question gets the symptoms. The nodes are analyzed only if the settings ask for that and nothing changes,
+    since that has to start the whole cluster.
     """
     files: dict[str, bytes] = {}
-    dump = dump_of(reading.objects, reading.history, reading.messages)
+    dump = dump_of(prepared.objects, prepared.history, prepared.messages)
     symptoms = dump_findings(dump)
     if symptoms:
         files[SYMPTOMS_FILE] = msgspec.json.encode(symptoms)
-    if reading.settings.surveys_nodes and reading.change is None:
-        files[POOL_SIZES_FILE] = msgspec.json.encode(pool_sizes(reading.load()))
-        files |= _survey_nodes(reading, dump, symptoms)
-        if reading.history:
-            past = list(past_findings(reading.objects, reading.history, reading.load(), dump.now))
+    if prepared.settings.surveys_nodes and prepared.change is None:
+        files[POOL_SIZES_FILE] = msgspec.json.encode(pool_sizes(prepared.load()))
+        files |= _analyze_nodes(prepared, dump, symptoms)
+        if prepared.history:
+            past = list(past_findings(prepared.objects, prepared.history, prepared.load(), dump.now))
             if past:
                 files[PAST_FILE] = msgspec.json.encode(past)
     return files
@@ -60,13 +60,13 @@ def dump_of(objects: Sequence[Object], history: History | None, messages: Sequen
     return Dump(objects, messages, snapshot_seconds(objects), Owners(objects, history or NO_HISTORY).top)
 
 
-def _survey_nodes(reading: Reading, dump: Dump, symptoms: Sequence[Finding]) -> dict[str, bytes]:
+def _analyze_nodes(prepared: PreparedSnapshot, dump: Dump, symptoms: Sequence[Finding]) -> dict[str, bytes]:
     """Return the files that say which pods each node of the snapshot has, what keeps it, and what else is found."""
-    snapshot = reading.load()
-    cluster = started_cluster(snapshot, taken_at(reading.objects) or snapshot.spec.start)
-    node_map = snapshot_map(cluster, reading.settings.asked_pods)
-    node_map = with_last_usage(node_map, reading.objects, reading.history)
-    node_map = with_other_schedulers(node_map, reading.objects)
+    snapshot = prepared.load()
+    cluster = started_cluster(snapshot, taken_at(prepared.objects) or snapshot.spec.start)
+    node_map = snapshot_map(cluster, prepared.settings.asked_pods)
+    node_map = with_last_usage(node_map, prepared.objects, prepared.history)
+    node_map = with_other_schedulers(node_map, prepared.objects)
     nodes, started = read_cluster(cluster, node_map, dump, symptoms)
     parts = {NODE_MAP_FILE: node_map, SURVEY_FILE: nodes, STARTED_FILE: started}
     return {path: msgspec.json.encode(part) for path, part in parts.items()}
